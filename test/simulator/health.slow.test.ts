@@ -61,6 +61,20 @@ it.each([
   expect(codes).not.toContain('lagUnknown');
 });
 
+it('an answer about the backlog that has taken many minutes makes no direction up to date', async () => {
+  const world = new HealthWorld(2, false);
+  world.set('destinationDown');
+  world.set('statisticsHang');
+  const { supervisor } = world.start();
+  await world.timeline.advance(17 * 60_000);
+  const states = () => supervisor.status().lags.map(({ state }) => state);
+  world.set('statisticsHang', false);
+  await world.timeline.advance(1_000);
+  expect(states()).toEqual(['unknown']);
+  await world.timeline.advance(30_000);
+  expect(states()).toEqual(['upToDate']);
+});
+
 it('a process whose source looks silent claims nothing for the segment of another process', async () => {
   const world = new HealthWorld(3, true);
   world.isSourceSilent = false;

@@ -4,7 +4,7 @@ import type { DirectionLag } from './types.js';
 /** A direction is behind if an entry has waited for longer than this, in milliseconds. */
 export const BEHIND_MS = 15_000;
 
-/** A backlog that appears after a longer time without evidence has an unknown age. An idle topic is asked more often than this. */
+/** Older evidence says nothing about the present, even if it shows no backlog. An idle topic is asked more often than this. */
 const EVIDENCE_MS = 7 * 60_000;
 
 export interface SegmentLag {
@@ -37,7 +37,7 @@ export function lagOfSegments(
   const completeBeforeMs = Math.min(...own.map((one) => one.completeBeforeMs ?? Number.NEGATIVE_INFINITY));
   // Entries of unknown age wait until the first backlog that was measured is replicated.
   const isComplete = Number.isFinite(completeBeforeMs);
-  const hasEvidence = own.every((one) => one.backlog === 0 || nowMs - (one.completeBeforeMs ?? 0) <= EVIDENCE_MS);
+  const hasEvidence = nowMs - completeBeforeMs <= EVIDENCE_MS;
   const isStuck = segments.some(({ backlog, backlogFailure }) => backlog && backlogFailure !== undefined);
   const isProven = isKnown && isComplete && hasEvidence && isCurrent && !isStuck;
   return {

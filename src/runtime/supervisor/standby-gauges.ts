@@ -7,8 +7,8 @@ import type { BacklogStatus } from '../segment/backlog.js';
 /** A direction normally starts within this time, so it is not measured earlier. In milliseconds. */
 const FIRST_MS = 5_000;
 const POLL_MS = 15_000;
-/** An answer counts for this time. */
-const CURRENT_MS = 3 * POLL_MS;
+/** An answer counts for this time after its request, because a late answer describes the past. */
+const CURRENT_MS = 4 * POLL_MS;
 /** When a cluster is down, thousands of directions can wait. Their requests must not overload the source. */
 const MAX_REQUESTS = 4;
 
@@ -16,7 +16,8 @@ interface Gauge {
   readonly source: SupervisedTopic;
   /** Infinite while a request runs. */
   nextPollAtMs: number;
-  answeredAtMs?: number;
+  /** When the last request was sent that got an answer. */
+  askedAtMs?: number;
   segments: ReadonlyMap<number, UnattendedBacklog>;
 }
 
@@ -38,7 +39,7 @@ export class StandbyGauges {
       known?.source === source ? known : { source, nextPollAtMs: nowMs + FIRST_MS, segments: new Map() };
     this.used.set(key, gauge);
     if (nowMs >= gauge.nextPollAtMs) void this.poll(key, gauge, to);
-    if (gauge.answeredAtMs === undefined || nowMs - gauge.answeredAtMs > CURRENT_MS) return [];
+    if (gauge.askedAtMs === undefined || nowMs - gauge.askedAtMs > CURRENT_MS) return [];
     return Array.from(gauge.segments, ([segmentId, backlog]) => ({ segmentId, ...backlog.status() }));
   }
 
@@ -64,7 +65,7 @@ export class StandbyGauges {
           return [segmentId, backlog];
         }),
       );
-      gauge.answeredAtMs = clock.now();
+      gauge.askedAtMs = askedAtMs;
     };
     // After a failure, the last answer expires, and the lag is unknown. The queue does not get the signal, because Node searches
     // all listeners of a signal for each new one, and thousands of directions can wait.
