@@ -8,3 +8,16 @@ spec:
   selector: { matchLabels: { app: isthmus } }
   # The metrics have the label namespace, that of the topic.
   podMetricsEndpoints: [{ port: http, honorLabels: true }]
+---
+# Admits Prometheus to the port of the metrics, which also has the status page. Put in the namespace in which Prometheus runs.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: { name: isthmus-prometheus }
+spec:
+  podSelector: { matchLabels: { app: isthmus } }
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } }
+          podSelector: { matchLabels: { app.kubernetes.io/name: prometheus } }
+      ports: [{ port: http }]

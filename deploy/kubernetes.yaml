@@ -1,6 +1,8 @@
 # Put your clusters and topics into the ConfigMap, and the name of your image into the Deployment.
 # If the clusters need tokens, remove the comment signs before `token`, and run:
 #   kubectl create secret generic isthmus-tokens --from-file=east.token --from-file=west.token
+# No pod can reach the status page until you name it in a NetworkPolicy. To see the page yourself, run:
+#   kubectl port-forward service/isthmus 8085
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: isthmus }
@@ -8,12 +10,12 @@ data:
   isthmus.yaml: |
     clusters:
       east:
-        serviceUrls: pulsar://pulsar-east.example:6650
-        adminUrls: http://pulsar-east.example:8080
+        serviceUrls: pulsar+ssl://pulsar-east.example:6651
+        adminUrls: https://pulsar-east.example:8443
         # token: { file: /run/secrets/isthmus/east.token }
       west:
-        serviceUrls: pulsar://pulsar-west.example:6650
-        adminUrls: http://pulsar-west.example:8080
+        serviceUrls: pulsar+ssl://pulsar-west.example:6651
+        adminUrls: https://pulsar-west.example:8443
         # token: { file: /run/secrets/isthmus/west.token }
     topics:
       public/default/orders:
@@ -80,3 +82,12 @@ spec:
   ports: [{ name: http, port: 8085, targetPort: http }]
   # The status page is needed most while the program is not ready.
   publishNotReadyAddresses: true
+---
+# The status page has no login, so this policy admits no pod. Probes and `kubectl port-forward` do not pass through it.
+# It has an effect only if the network plugin of your cluster enforces policies.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: { name: isthmus }
+spec:
+  podSelector: { matchLabels: { app: isthmus } }
+  policyTypes: [Ingress]

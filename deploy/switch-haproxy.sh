@@ -1,10 +1,12 @@
 #!/bin/sh
 # A program for `isthmus cutover --switch-address`, for an HAProxy that is set up as in haproxy.cfg. It needs socat.
 #
-# HAPROXY_SOCKETS  the admin sockets of all instances, separated by spaces
-# HAPROXY_BACKEND  the name of the `listen` or `backend` section
+# HAPROXY_SOCKETS      the admin sockets of all instances, separated by spaces
+# HAPROXY_STATE_FILES  the `server-state-file` of each instance, in the same order
+# HAPROXY_BACKEND      the name of the `listen` or `backend` section
 set -eu
 sockets=${HAPROXY_SOCKETS:-/run/haproxy/admin.sock}
+state_files=${HAPROXY_STATE_FILES:-/var/lib/haproxy/pulsar.state}
 backend=${HAPROXY_BACKEND:-pulsar}
 to=${1:-}
 
@@ -29,6 +31,16 @@ servers() {
     '$2 == backend && index($4, start) == 1 && (state == "" || $6 == state) { print $4 }'
 }
 
+# Stores the states of the servers. Otherwise a reload would lead the clients back to the source.
+store_states() {
+  set -- $state_files
+  for socket in $sockets; do
+    [ $# -gt 0 ] || fail "$socket: HAPROXY_STATE_FILES names no file for this instance"
+    ask "show servers state" > "$1.new" && mv "$1.new" "$1" || fail "$socket: cannot write the state file $1"
+    shift
+  done
+}
+
 case $to in
   closed | source | destination) ;;
   *) fail "the argument is \"$to\", and must be closed, source or destination" ;;
@@ -40,6 +52,9 @@ for socket in $sockets; do
   done
 done
 
+# A file that cannot be written stops the program before it changes anything.
+store_states
+
 # All instances close before one opens, so that the address never leads to both clusters.
 for socket in $sockets; do
   for side in source destination; do
@@ -50,6 +65,7 @@ for socket in $sockets; do
     done
   done
 done
+store_states
 [ "$to" != closed ] || exit 0
 
 for socket in $sockets; do
@@ -57,6 +73,7 @@ for socket in $sockets; do
     change "set server $backend/$server state ready"
   done
 done
+store_states
 
 # A server with health checks runs only when it has passed them.
 waited=0

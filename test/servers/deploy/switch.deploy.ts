@@ -39,7 +39,23 @@ it('the program for HAProxy leads new connections to each end, ends the earlier 
   }
 });
 
+it('a restart of HAProxy keeps each switch', async () => {
+  const { port, switchTo, restart } = await start();
+  for (const to of ['closed', 'destination', 'source']) {
+    await switchTo(to);
+    await restart();
+    await restart();
+    expect((await reach(port)).name).toBe(to);
+  }
+});
+
 it.each([
+  [
+    'a state file in a missing folder',
+    'closed',
+    { HAPROXY_STATE_FILES: '/missing/state' },
+    'cannot write the state file',
+  ],
   ['an unknown argument', 'open', {}, 'must be closed, source or destination'],
   ['an unknown backend', 'closed', { HAPROXY_BACKEND: 'other' }, 'found no server in other'],
 ])('the program for HAProxy fails with %s, and changes nothing', async (_, to, env, text) => {
