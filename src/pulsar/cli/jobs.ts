@@ -55,6 +55,8 @@ export interface Batch {
   readonly atOnce: number;
   /** The name of each fact that counts the destroyed data. If it is absent, the user is not asked. */
   readonly destroys?: string | readonly string[] | undefined;
+  /** The facts that need `--yes` without a terminal, unless they are 0. Other facts of `destroys` draw a question only in a terminal. */
+  readonly needsConsent?: readonly string[] | undefined;
   /** For some counts among the facts, what the summary says about their sum. */
   readonly totals?: Readonly<Record<string, (sum: number) => string>> | undefined;
   /** Reasons why jobs may be missing. Any of them makes the command fail. */
@@ -89,15 +91,19 @@ const OUTCOMES = {
 export async function runJobs(batch: Batch, { call, print, terminal }: Invocation): Promise<number> {
   const isDryRun = call['dry-run'];
   for (const reason of batch.leftOut) print.error(oneLine(reason));
-  const { destroys } = batch;
+  const asksAbout = terminal.confirm === undefined ? batch.needsConsent : batch.destroys;
   const questions = new ConcurrencyLimit(1);
   const confirm = (question: string) =>
     questions.run(async () => call.yes || (await terminal.confirm?.(oneLine(question))) === true);
   let shown: readonly Result[] | undefined;
-  if (destroys !== undefined && !isDryRun && !call.yes && terminal.confirm !== undefined) {
+  if (asksAbout !== undefined && !isDryRun && !call.yes) {
     shown = await runAll(batch, { log: () => undefined, error: print.error }, { isDryRun: true, confirm });
-    if (destroysAny(shown, [destroys].flat())) {
+    if (destroysAny(shown, [asksAbout].flat())) {
       printEnd(batch, shown, true, { log: print.error, error: print.error }, true);
+      if (terminal.confirm === undefined) {
+        print.error('nothing was changed, because this cannot be undone. To confirm it, add --yes');
+        return 1;
+      }
       if (!(await terminal.confirm('This cannot be undone. Continue?'))) {
         print.error('nothing was changed');
         return 1;
@@ -139,7 +145,10 @@ function runAll(
   const limit = new ConcurrencyLimit(batch.atOnce);
   const runOne = async (job: Job, seen: Result | undefined): Promise<Result> => {
     // The user has not confirmed a job that failed in the dry run, so it must not run now.
-    if (seen?.failure !== undefined) return { ...seen, lines: [], results: [] };
+    if (seen?.failure !== undefined) {
+      for (const line of seen.lines) print.log(line);
+      return { ...seen, results: [] };
+    }
     const [results, lines]: [Facts[], string[]] = [[], []];
     const placed = (text: string) =>
       oneLine(batch.isPattern && !text.includes(job.topic) ? `${nameOf(job)}: ${text}` : text);

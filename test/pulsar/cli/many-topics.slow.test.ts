@@ -185,11 +185,19 @@ describe('what destroys data', () => {
     },
   );
 
-  it('nobody is asked without a terminal, with --yes, or if nothing is destroyed', async () => {
+  it('without a terminal, end shows the count, and changes nothing', async () => {
+    await stored();
+    const { admins, subscribed } = source();
+    const refusal = 'nothing was changed, because this cannot be undone. To confirm it, add --yes';
+    expect(await call('end --all', { admins, config })).toEqual({ code: 1, said: [...preview, refusal] });
+    expect([...subscribed]).toEqual(TOPICS);
+  });
+
+  it('nobody is asked with --yes, or if nothing is destroyed', async () => {
     await stored([...TOPICS, 'shop/eu/other']);
     const { admins, subscribed } = source();
     const confirm = () => expect.unreachable();
-    expect(await call(`end ${ORDERS}`, { admins, config })).toMatchObject({ code: 0 });
+    expect(await call(`end ${ORDERS} --yes`, { admins, config })).toMatchObject({ code: 0 });
     expect(await call(`end ${RETURNS} -y`, { admins, config, confirm })).toMatchObject({ code: 0 });
     expect([...subscribed]).toEqual([VISITS]);
     subscribed.clear();
@@ -233,7 +241,7 @@ describe('what destroys data', () => {
 
   it('isthmus end --lost finds the topics of a pattern on the brokers, because their records are lost', async () => {
     const { admins, subscribed } = source();
-    const { said } = await call('end shop/eu/* --lost b', { admins, config });
+    const { said } = await call('end shop/eu/* --lost b --yes', { admins, config });
     expect(said.at(-1)).toBe('2 topics: 2 done; 1,400 entries not replicated');
     expect([...subscribed]).toEqual([VISITS]);
   });

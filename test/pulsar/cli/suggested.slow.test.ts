@@ -62,7 +62,11 @@ describe.each(["public/default/x$(id) 'a&b'", 'public/default/x*', 'public/defau
     async function paste(text: string, config = configOf(['public/default/*'])): Promise<readonly string[]> {
       const calls = throughShell(text.slice(text.lastIndexOf(': isthmus ') + 2));
       expect(calls.map((args) => parseCall(args).config)).toEqual([FILE]);
-      const { code, said } = await called(topicsOf(1), [...calls.flat(), '--json'], { config });
+      const { code, said } = await called(
+        topicsOf(1),
+        [...calls.flat(), '--json', ...(calls[0]?.[0] === 'end' ? ['--yes'] : [])],
+        { config },
+      );
       expect(code, said.join()).toBe(0);
       return JSON.parse(said.at(-1) ?? '').items.map((item: { readonly topic: string }) => item.topic);
     }

@@ -35,7 +35,7 @@ import { addExpected } from './verify/verify-expected.js';
 
 export type { OperatedCluster };
 
-interface Action extends Partial<Pick<Batch, 'atOnce' | 'destroys' | 'totals' | 'failureCode'>> {
+interface Action extends Partial<Pick<Batch, 'atOnce' | 'destroys' | 'needsConsent' | 'totals' | 'failureCode'>> {
   run(operator: Operator, directions: readonly Direction[]): ReturnType<Job['run']>;
 }
 

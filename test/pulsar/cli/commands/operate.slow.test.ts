@@ -284,7 +284,7 @@ it.each([...new Set(advice.flatMap(commandsIn))])(
     answerOperators({ name: 'b', state }, new Map([[TOPIC, topic]]), noStatus);
     if (command === 'end') members.leave();
     const config = configOf([command === 'end' ? 'public/default/other' : TOPIC]);
-    const { code, said } = await called(topicsOf(2), text, { config });
+    const { code, said } = await called(topicsOf(2), command === 'end' ? `${text} --yes` : text, { config });
     expect(code, said.join()).toBe(0);
   },
 );
@@ -326,7 +326,7 @@ it('isthmus end deletes the subscriptions and cursors of isthmus for a topic, on
   const cluster = { name: 'b', admin: stateAdmin as PulsarAdmin, state, stateTopic: STATE };
   expect(await leftovers(cluster, configOf([TOPIC]))).toEqual([]);
   expect(await leftovers(cluster, config)).toMatchObject([{ command: ['end', TOPIC] }]);
-  const ending = called(topics, `end ${TOPIC}`, { admins, config });
+  const ending = called(topics, `end ${TOPIC} --yes`, { admins, config });
   await until(async () => (await state.storeNames()).length === 1);
   expect(subscriptions[0]?.has('isthmus.b')).toBe(true);
   members.leave();
@@ -353,7 +353,7 @@ it.each([
   const admins = [{ ...adminOf(topics[0], subscriptions, policies), [refused]: refusal }, adminOf(topics[1])];
   await (connect('one').get('b') as StateTopic).pause(storeOf(TOPIC, 'a', 'b'));
   const settings = { admins: admins as PulsarAdmin[], config: configOf(['public/default/other']) };
-  const { code } = await called(topics, `end ${TOPIC}`, settings);
+  const { code } = await called(topics, `end ${TOPIC} --yes`, settings);
   expect([code, policies, subscriptions.size]).toEqual([1, left, refused === 'deleteSubscription' ? 1 : 0]);
 });
 
@@ -378,7 +378,7 @@ it('isthmus end --lost removes the subscription that keeps messages for a lost c
   const cursor = { session: 1, drained: false, skipped: [], checkpoints: new Map() };
   await state.cursors(storeOf(TOPIC, 'b', 'a')).write(new Map([[0, cursor]]));
   const end = (topics: string) =>
-    called([a, b], `end ${TOPIC} --lost b`, {
+    called([a, b], `end ${TOPIC} --lost b --yes`, {
       config: configOf([topics]),
       admins: [adminOf(a, subscriptions), {} as PulsarAdmin],
     });

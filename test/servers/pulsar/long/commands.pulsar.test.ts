@@ -59,7 +59,7 @@ it('isthmus skip skips a held entry, isthmus reset moves the replication to anot
   await waitFor('check names what is left', async () =>
     (await replicator.call('check')).output.includes(`isthmus end ${topic}`),
   );
-  expect(await replicator.call('end', topic)).toMatchObject({ code: 0 });
+  expect(await replicator.call('end', topic, '--yes')).toMatchObject({ code: 0 });
   expect((await replicator.call('check')).output).not.toContain(topic);
   for (const { admin } of [stage.a, stage.b]) {
     expect([...expectOk(await admin.subscriptions(topic)).keys()]).toEqual([CHECK]);

@@ -179,7 +179,7 @@ it.concurrent(
     await replicator.kill();
     await replicator.restart();
     await problem(replicator, 'topicRemoved');
-    expect(await replicator.call('end', cut)).toMatchObject({ code: 0 });
+    expect(await replicator.call('end', cut, '--yes')).toMatchObject({ code: 0 });
     await green(replicator);
   },
 );

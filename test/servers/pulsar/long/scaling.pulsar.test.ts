@@ -97,7 +97,7 @@ it.concurrent(
     expect(await counts(topic)).toEqual([4, 4]);
 
     replicator.configure({ topics: [other] });
-    expect(await replicator.call('end', topic)).toMatchObject({ code: 0 });
+    expect(await replicator.call('end', topic, '--yes')).toMatchObject({ code: 0 });
     expect(await policies(topic)).toEqual([SENSITIVE, undefined]);
   },
 );

@@ -5,7 +5,7 @@ import { endTopic, unselectedAmong } from '../../../../runtime/operations/index.
 import { MoveRecords } from '../../../adapter/cluster/index.js';
 import { readAuditRecord } from '../../../classic/verify/index.js';
 import { followsPolicies } from '../../config/index.js';
-import { type Batch, NotApplicable } from '../../jobs.js';
+import { type Batch, type Facts, NotApplicable } from '../../jobs.js';
 import { DROPPED, dropping } from '../../operate/backlog.js';
 import type { Direction, Operator } from '../../operate/operator.js';
 import { plural } from '../../status/index.js';
@@ -23,6 +23,8 @@ const WARNINGS = {
 /** The command needs a confirmation to drop a backlog, or to remove a move whose source is not terminated. */
 export const END_COUNTS = {
   destroys: [DROPPED.destroys, 'unterminated'],
+  // The command is called a clean-up, so a script must say that it may lose something.
+  needsConsent: [DROPPED.destroys, 'notCutOver'],
   totals: { ...DROPPED.totals, unterminated: (sum) => `${plural(sum, 'source')} not terminated` },
 } as const satisfies Partial<Batch>;
 
@@ -30,12 +32,12 @@ export async function end(operator: Operator, directions: readonly Direction[]):
   const { config, operation, session, isDryRun } = operator;
   const { topic, lost } = operation;
   const selection = followsPolicies(config) ? await operator.withPolicies(session.clusters.values()) : config;
-  const open = new Set<Direction | undefined>();
+  const open = new Map<Direction | undefined, Facts>();
   for (const direction of unselectedAmong(selection, topic, directions)) {
     const stage = await stageOf(direction);
     if (stage !== undefined && stage !== 'terminated') {
       operator.report(direction, WARNINGS[stage]);
-      open.add(direction);
+      open.set(direction, stage === 'cutOver' ? { unterminated: 1 } : { unterminated: 1, notCutOver: 1 });
     }
     // A cut-over has compared the topics itself, and a lost source can repair nothing.
     const canRepair = stage !== 'cutOver' && stage !== 'terminated' && session.clusters.has(direction.from);
@@ -52,7 +54,7 @@ export async function end(operator: Operator, directions: readonly Direction[]):
     const what = step.isLost ? 'the subscription' : 'the subscriptions and cursors';
     const text = `${isDryRun ? 'would remove' : 'removed'} ${what}${dropping(dropped, isDryRun)}`;
     const known = directions.find((one) => one.from === from && one.to === to && one.as === as);
-    operator.report(step.direction, text, { dropped, ...(open.has(known) && { unterminated: 1 }) });
+    operator.report(step.direction, text, { dropped, ...open.get(known) });
     if (known !== undefined) operator.announce('end', known);
   }
   return 'done';
@@ -78,15 +80,17 @@ async function mayDropFinding(operator: Operator, direction: Direction, canRepai
   if (finding === undefined) return true;
   const risk = `the audit has an open finding: ${finding}`;
   const question = `${operation.topic}, ${from} -> ${to}: ${risk}. End it, and give up the repair?`;
+  const repair = operator.suggest(['verify', operation.topic, '--cluster', from, '--to', to, '--repair']);
   if (canRepair && !isDryRun && !(await output.confirm(question))) {
-    const repair = operator.suggest(['verify', operation.topic, '--cluster', from, '--to', to, '--repair']);
     const text = `nothing was removed, because ${risk}. Add --yes to give it up, or repair it first: ${repair}`;
     operator.report(direction, text, { finding, isChanged: false });
     return false;
   }
   operator.report(
     direction,
-    canRepair && isDryRun ? `the end needs a confirmation, because ${risk}` : `warning: ${risk}`,
+    canRepair && isDryRun
+      ? `the end needs a confirmation, because ${risk}. Or repair it first: ${repair}`
+      : `warning: ${risk}`,
   );
   return true;
 }

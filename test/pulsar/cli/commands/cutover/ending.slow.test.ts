@@ -112,7 +112,9 @@ it('end names a source that was never cut over, and asks before it removes anyth
     const warning = expect.stringMatching(new RegExp(`^${OTHER}.*was never cut over`));
     const declined = await runCommand(stage, { line, answer: false });
     expect(declined.lines).toEqual(expect.arrayContaining([warning, 'nothing was changed']));
-    const lines = await isthmus(line, {});
+    const scripted = await runCommand(stage, { line });
+    expect([scripted.exit, scripted.lines.at(-1)]).toEqual([1, expect.stringMatching(/^nothing was changed.*--yes$/)]);
+    const lines = await isthmus(`${line} --yes`, {});
     expect(lines.filter((one) => one.startsWith(OTHER))).toEqual([warning, expect.stringContaining('removed')]);
     expect(lines.at(-1)).toBe('2 topics: 2 done; 0 entries not replicated; 1 source not terminated');
   }));

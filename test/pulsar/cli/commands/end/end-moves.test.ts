@@ -12,14 +12,14 @@ const subscriptionOf = (to: string, as: string) =>
   directionNames('isthmus', { topic: TOPIC, from: 'a', to, as }).subscription;
 
 /** Runs the command on a scalable source that has one subscription of a move. Returns the subscriptions that are left. */
-async function endLost(subscription: string, moves: object) {
+async function endLost(subscription: string, moves: object, flags = ' --yes') {
   const cluster = (name: string) => ({ serviceUrls: `pulsar://${name}`, adminUrls: `http://${name}` });
   const given = { clusters: { a: cluster('a'), b: cluster('b') }, topics: ['public/default/other'], moves };
   const config = parseConfig(JSON.stringify(given), 'isthmus.yaml');
   const topics = topicsOf(1);
   const names = new Set([subscription]);
   const admins = [adminOf(topics[0], names), {} as PulsarAdmin];
-  return { ...(await called(topics, `end ${TOPIC} --lost b`, { admins, config })), left: [...names] };
+  return { ...(await called(topics, `end ${TOPIC} --lost b${flags}`, { admins, config })), left: [...names] };
 }
 
 it.each([
@@ -30,6 +30,18 @@ it.each([
     code: 0,
     said: [`${TOPIC}, a -> b: removed the subscription; 1 entry of the backlog will not be replicated`],
     left: [],
+  });
+});
+
+it('without a terminal and without --yes, end drops no backlog', async () => {
+  const subscription = subscriptionOf('b', TOPIC);
+  expect(await endLost(subscription, {}, '')).toEqual({
+    code: 1,
+    said: [
+      `${TOPIC}, a -> b: would remove the subscription; 1 entry of the backlog would not be replicated`,
+      'nothing was changed, because this cannot be undone. To confirm it, add --yes',
+    ],
+    left: [subscription],
   });
 });
 
