@@ -101,7 +101,7 @@ function* topicConditions(facts: TopicFacts): Iterable<Condition> {
     yield* auditConditions(topic, audit);
     // This audit keeps no messages, and the report ends by itself.
     const { from, to } = audit;
-    const remedy = `give the topic a retention of a few auditIntervalSeconds on ${from}. The warning ends an hour after the last deletion`;
+    const remedy = `give the topic a retention of a few auditIntervalSeconds on ${from} and on ${to}. The warning ends an hour after the last deletion`;
     if (cause !== undefined) yield { code: 'messagesNotVerified', place: { topic, from, to }, cause, remedy };
   }
   for (const { from, to } of notKept) {

@@ -26,5 +26,5 @@ export * from './problems.js';
 export * from './remedies.js';
 export type * from './types.js';
 export * from './uncovered.js';
-export { deletionText, isAboutCopies } from './unverified.js';
+export { copyDeletionText, deletionText, isAboutCopies } from './unverified.js';
 export * from './words.js';

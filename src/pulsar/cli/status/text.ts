@@ -88,11 +88,11 @@ function* topicLines({ topic, line, lags, audits }: TopicRow, isDetailed: boolea
     if (lag?.state === 'unknown' && lag.completeBeforeMs !== undefined)
       yield `    replicated up to: ${timeText(lag.completeBeforeMs)}`;
     if (direction?.failure !== undefined) yield `    does not continue: ${direction.failure}`;
-    if (audit !== undefined) yield `    verified up to: ${verifiedText([audit])}`;
+    if (audit !== undefined) yield `    ${verifiedLine(audit)}`;
     for (const segment of direction?.segments ?? []) if (isDetailed || isBusy(segment)) yield* segmentLines(segment);
   }
   for (const audit of audits.filter((one) => !pairs.includes(arrowOf(one))))
-    yield `  ${arrowOf(audit)}  verified up to: ${verifiedText([audit])}`;
+    yield `  ${arrowOf(audit)}  ${verifiedLine(audit)}`;
   if (line?.isClassic && subscriptions.length + audits.length === 0)
     yield '  no subscription is synced yet: that begins when its active cluster is known, and the standby has the topic';
   for (const subscription of subscriptions) yield* subscriptionLines(subscription, suggest);
@@ -155,4 +155,12 @@ function* clusterLines({ cluster, notes, peers }: ClusterLine, isDetailed: boole
     if (ageMs !== undefined) yield `  ${cluster}: received the layout of ${peer} ${duration(ageMs)} ago`;
     if (lagMs !== undefined) yield `  ${cluster}: its layout differed from that of ${peer} for ${duration(lagMs)}`;
   }
+}
+
+/** The audit says nothing about the messages from before its start, or from before a deletion that it could not follow. */
+function verifiedLine(audit: TopicRow['audits'][number]): string {
+  const { verifiedSinceMs, difference } = audit;
+  const since =
+    verifiedSinceMs === undefined || difference !== undefined ? '' : `; holds from ${timeText(verifiedSinceMs)}`;
+  return `verified up to: ${verifiedText([audit])}${since}`;
 }
