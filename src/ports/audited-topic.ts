@@ -20,6 +20,8 @@ export interface AuditedTopic {
   end(segment: Segment): Promise<SourcePosition | undefined>;
   /** Entries up to this position may be deleted, and all later ones are kept. Undefined only if none was ever deleted. */
   deletedUpTo(segment: Segment): Promise<SourcePosition | undefined>;
+  /** The deleted entries were stored before this time; 0 if there are none. Undefined if the topic does not know. @internal */
+  deletedBeforeMs?(segment: Segment): Promise<number | undefined>;
   /** About how many bytes the entries of the topic have. With it, a long comparison reports the time that remains. */
   storedBytes?(): Promise<number>;
   /**

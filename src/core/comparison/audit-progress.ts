@@ -73,6 +73,11 @@ export interface AuditProgress {
   /** Every message that the source stored between these two times was compared. */
   readonly sinceMs: number;
   readonly upToMs: number;
+  /**
+   * Since this time, no comparison has found a sign of a message that it could not compare, or a difference other than an open or
+   * a filled gap. Absent in the progress of earlier releases.
+   */
+  readonly soundSinceMs?: number | undefined;
   /** Numbers of messages, since the audit was first switched on. */
   readonly compared: number;
   readonly notCompared: number;
@@ -88,6 +93,16 @@ export interface AuditProgress {
   readonly confirmedAfter?: ReadonlyMap<number, SegmentPlace> | undefined;
   /** Also in that case, by partition: an entry that the source had stored, and that is not compared yet. */
   readonly waiting?: ReadonlyMap<number, SourcePosition> | undefined;
+}
+
+/** The audit has found the copies of the messages that the source has stored between these times. */
+export interface AuditedPeriod {
+  readonly sinceMs: number;
+  readonly upToMs: number;
+}
+
+export function auditedPeriod({ sinceMs, soundSinceMs, upToMs, differences }: AuditProgress): AuditedPeriod {
+  return { sinceMs: soundSinceMs ?? Math.max(sinceMs, differences?.atMs ?? 0), upToMs };
 }
 
 export function markOf(segment: Segment): SegmentMark {
@@ -137,6 +152,7 @@ export const { format: formatAuditProgress, parse: parseAuditProgress } = versio
         ([first, last]) => ({ first, last }),
       ),
     ),
+    soundSinceMs: optional(integer),
     traces: optional(record({ source: trace, destination: trace })),
     confirmedAfter: optional(map(integer, place)),
     waiting: optional(map(integer, entry)),

@@ -21,6 +21,7 @@ import type { PartitionHash, SegmentHash } from '../../modules/ring/index.js';
 import type { StoredEntry } from '../replication/index.js';
 import { type Absence, Absences } from './absences.js';
 import type { BrokerCopies } from './broker-copies.js';
+import type { LedgerStart } from './compared-period.js';
 import { type Copy, CopyReader, eachComparedMessage } from './copies.js';
 import { CopyOrder } from './copy-order.js';
 import { IGNORED, Ledger } from './ledger.js';
@@ -145,6 +146,8 @@ export class Comparison {
   readonly absences: Absences;
   /** @internal */
   readonly retention: Retention;
+  /** The messages that count as `gone` or as `deleted` were published before these times. @internal */
+  readonly beforeMs = { gone: 0, deleted: 0 };
   private readonly ledgers = new Map<bigint, Ledger>();
   private newestLedger = -1n;
   /** By source segment. */
@@ -191,6 +194,8 @@ export class Comparison {
     }
     const { markerType, numMessagesInBatch = 1, chunk } = entry.metadata;
     if (markerType !== undefined) return;
+    ledger.firstMs ??= entry.publishedAtMs;
+    if (entry.metadata.replicatedFrom === undefined) ledger.firstOwnMs ??= entry.publishedAtMs;
     const cause = isCopy ? undefined : whyLeftOut(entry, this.options);
     if (cause !== undefined) return this.leftOut.add(cause, numMessagesInBatch);
     let count = 0;
@@ -227,6 +232,14 @@ export class Comparison {
       throw new IsthmusError('invalidState', `${what}: a comparison needs positions that are unique in the topic`);
     }
     return ledger;
+  }
+
+  /** @internal */
+  ledgerStarts(): readonly LedgerStart[] {
+    return Array.from(this.ledgers.values(), (ledger) => {
+      const { segment, firstMs, firstOwnMs } = ledger;
+      return { segmentId: segment.segmentId, position: ledger.positionAt(0), firstMs, firstOwnMs };
+    });
   }
 
   /** True if the added entries of a source segment have only some chunks of a message. @internal */
@@ -342,8 +355,10 @@ export class Comparison {
     const isAfterEnd = ledger?.segment.state === 'sealed' && index >= ledger.length;
     const isForgotten = ledger?.isCompared(index) === true && this.isForgotten(copy);
     const isOlder = entry.publishedAtMs < (this.options.sinceMs ?? 0);
-    if (!isOlder && (isForgotten || isAfterEnd || (index < 0 && source.ledgerId <= this.newestLedger)))
+    if (!isOlder && (isForgotten || isAfterEnd || (index < 0 && source.ledgerId <= this.newestLedger))) {
       this.counts.gone += entry.metadata.numMessagesInBatch ?? 1;
+      if (!isForgotten) this.beforeMs.gone = Math.max(this.beforeMs.gone, entry.publishedAtMs + 1);
+    }
     if (this.options.brokerCopies && !isSentAgain && !ledger?.isCompared(index)) this.addOlder(segment, copy);
     if (isForgotten || ledger === undefined || !ledger.isCompared(index)) return;
     const missing = ledger.missing[index] as number;
@@ -414,7 +429,7 @@ export class Comparison {
       const reasons = ledger.hasCopy[index] === 0 ? this.explain(ledger, index) : [];
       const [reason] = reasons;
       if (reason !== undefined && !reasons.includes(undefined)) {
-        this.countAbsent(reason, this.drop(ledger, index));
+        this.dropAbsent(reason, ledger, index);
         continue;
       }
       const { segment } = ledger;
@@ -447,12 +462,18 @@ export class Comparison {
     for (const [ledger, index] of this.differing()) {
       const reason = (ledger.missing[index] as number) > 0 ? this.explain(ledger, index).find(Boolean) : undefined;
       if (reason === undefined) this.counts.unexamined++;
-      else this.countAbsent(reason, this.drop(ledger, index));
+      else this.dropAbsent(reason, ledger, index);
     }
   }
 
+  private dropAbsent(reason: Absence, ledger: Ledger, index: number): void {
+    const endOfSecondMs = (ledger.seconds[index] as number) * 1_000 + 999;
+    this.countAbsent(reason, this.drop(ledger, index), endOfSecondMs);
+  }
+
   /** Counts messages without a copy that are not known to be missing. @internal */
-  countAbsent(reason: Absence, messages: number): void {
+  countAbsent(reason: Absence, messages: number, publishedAtMs: number): void {
+    if (reason === 'deleted') this.beforeMs.deleted = Math.max(this.beforeMs.deleted, publishedAtMs + 1);
     if (reason === 'unplaced') this.leftOut.add({ reason: 'unreadable', clusters: [this.options.from] }, messages);
     else this.counts[reason === 'audited' ? 'compared' : reason] += messages;
   }

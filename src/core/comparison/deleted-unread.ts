@@ -11,6 +11,7 @@ import {
   type SegmentPlace,
   type SourcePosition,
 } from '../../modules/entry/index.js';
+import { type CursorRecord, OWED_LEDGERS, owedIn } from '../replication/index.js';
 import type { ComparedSpan } from './copy-marks.js';
 
 /** The positions after the audit's place in one segment that the source no longer stores. */
@@ -32,6 +33,23 @@ export function hadEntries(hole: Hole, { ends, keptAfter, compared }: HoleSigns)
   // A broker moves a subscription only to the start of a ledger, unless it drops the backlog.
   const wasMoved = isEntry(keptAfter) && isAfter(keptAfter, hole.after);
   return wasMoved || ends.some((end) => isUnreadIn(hole, end, compared));
+}
+
+/** What the cursor of isthmus's replicator says about the entries of a hole that the destination should have. */
+export function owedInHole(
+  hole: Hole,
+  cursor: CursorRecord | undefined,
+  compared: readonly ComparedSpan[],
+): 'some' | 'none' | 'unknown' {
+  // The cursor of a pruned segment is removed.
+  if (cursor === undefined) return hole.deletedUpTo === 'end' ? 'unknown' : 'none';
+  const { after, last } = owedIn(cursor);
+  if (last.some((end) => isUnreadIn(hole, end, compared))) return 'some';
+  // A full list has dropped a ledger that the audit has not read. The source deletes its oldest ledger first.
+  if (isAfter(after, hole.after)) return last.length === OWED_LEDGERS ? 'some' : 'unknown';
+  const isInLedger = (end: SourcePosition) =>
+    isAfter(end, hole.after) && hasReached(hole.deletedUpTo, { ...end, entryId: 0n });
+  return last.some(isInLedger) || isAfter(cursor.incompleteUpTo, hole.after) ? 'unknown' : 'none';
 }
 
 export function isUnreadIn({ after, deletedUpTo }: Hole, place: SegmentPlace, compared: readonly ComparedSpan[]) {

@@ -3,6 +3,7 @@ export { skippedIn } from './absences.js';
 export * from './audit-progress.js';
 export { BrokerCopies, brokerCopyIn } from './broker-copies.js';
 export { CompactedKeys } from './compacted-keys.js';
+export * from './compared-period.js';
 export * from './comparison.js';
 export * from './copied-runs.js';
 export { CopyReader, copyIn, eachMessage } from './copies.js';

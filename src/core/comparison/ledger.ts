@@ -20,6 +20,9 @@ export class Ledger {
   hasCopy = new Uint8Array(0);
   /** The index after the last entry. */
   length = 0;
+  /** See `LedgerStart`. */
+  firstMs: number | undefined;
+  firstOwnMs: number | undefined;
 
   constructor(
     readonly segment: Segment,

@@ -97,7 +97,7 @@ export class MessageDifferences {
     absent.sort((a, b) => Number(a.reason !== undefined) - Number(b.reason !== undefined));
     const lacking = absent.filter(({ reason }, i) => i < changed || reason === undefined);
     for (const { reason } of absent.slice(lacking.length)) {
-      this.comparison.countAbsent(reason as Absence, 1);
+      this.comparison.countAbsent(reason as Absence, 1, entry.publishedAtMs);
       counts.compared--;
     }
     const [missing, extra] = [lacking.length - changed, total(messages) - changed];

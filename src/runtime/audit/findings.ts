@@ -12,7 +12,7 @@ import { type DirectionAudit, isAboutCopies } from '../../core/health/index.js';
 import { entryKey } from '../../modules/entry/index.js';
 import type { AuditStore, Clock } from '../../ports/index.js';
 
-export type Findings = Pick<AuditProgress, 'differences' | 'gaps' | 'confirmedAfter' | 'unverified'>;
+export type Findings = Pick<AuditProgress, 'differences' | 'gaps' | 'confirmedAfter' | 'unverified' | 'soundSinceMs'>;
 
 /** How long an auditor may need from loading its progress to saving it, in milliseconds. */
 const SAVING_MS = 3_000;

@@ -7,11 +7,13 @@ import {
   type Hole,
   hadEntries,
   isUnreadIn,
+  owedInHole,
   type Places,
 } from '../../core/comparison/index.js';
+import { recordOf } from '../../core/replication/index.js';
 import { hasReached, later, type SegmentPlace, type SourcePosition } from '../../modules/entry/index.js';
 import type { Segment } from '../../modules/layout/index.js';
-import type { StoredEntry } from '../../ports/index.js';
+import type { CursorRecord, StoredEntry } from '../../ports/index.js';
 import type { Compare } from './compare.js';
 
 /** What a classic source has listed before the comparison began, by partition. */
@@ -25,8 +27,8 @@ export interface SourceListing {
 }
 
 export class Holes {
-  /** True if the comparison has passed positions that the source has deleted. They need not have had entries. */
-  isPassed = false;
+  /** By segment: the deleted positions that the comparison has passed. They need not have had entries. */
+  private readonly passed = new Map<number, Hole>();
   private readonly holes = new Map<number, Hole>();
   private withCopy: number | undefined;
 
@@ -48,7 +50,7 @@ export class Holes {
       let deletedUpTo: SegmentPlace = segment === undefined ? 'end' : undefined;
       if (segment && !hasReached(after, reached.get(id)))
         deletedUpTo = await compare.readers.source.deletedUpTo(segment);
-      this.isPassed ||= !hasReached(after, deletedUpTo);
+      if (!hasReached(after, deletedUpTo)) this.passed.set(id, { after, deletedUpTo });
       if (listing !== undefined)
         deletedUpTo = later(deletedUpTo, deletedBefore(listing.ledgers.get(id) ?? [], listing.floors.get(id)));
       // The audit of a new partition begins with this comparison.
@@ -76,8 +78,27 @@ export class Holes {
     }
   }
 
-  /** The first segment whose hole had entries. Ask after reading the destination. */
-  withEntries(): number | undefined {
+  /**
+   * `withEntries` is the first segment whose hole had entries. With `isUnknown`, a hole may have had some. Ask after reading the
+   * destination, with cursors of isthmus's replicator that were loaded after `find`.
+   */
+  judge(cursors: ReadonlyMap<number, CursorRecord> | undefined): {
+    withEntries: number | undefined;
+    isUnknown: boolean;
+  } {
+    const { source, comparison } = this.compare;
+    let [withEntries, isUnknown] = [this.withSigns(), false];
+    for (const [id, hole] of this.passed) {
+      const segment = source.layout.segments.get(id);
+      const cursor = cursors && (segment === undefined ? cursors.get(id) : recordOf(segment, cursors));
+      const owed = cursors === undefined ? 'unknown' : owedInHole(hole, cursor, comparison.spans());
+      if (owed === 'some') withEntries ??= id;
+      isUnknown ||= owed === 'unknown';
+    }
+    return { withEntries, isUnknown };
+  }
+
+  private withSigns(): number | undefined {
     const compared = this.compare.comparison.spans();
     const signsOf = (id: number) => ({ ends: this.endsOf(id), keptAfter: this.listing?.keptAfter.get(id), compared });
     return [...this.holes].find(([id, hole]) => hadEntries(hole, signsOf(id)))?.[0] ?? this.withCopy;

@@ -11,6 +11,7 @@ export {
   openFindings,
   openUnverified,
 } from './findings.js';
+export type { LoadAudited } from './period.js';
 export { type ReaderOptions, TopicReader } from './reader.js';
 export { type Spool, withSpool } from './spool.js';
 export {

@@ -87,6 +87,11 @@ export class TopicReader {
     return this.place(segment, () => this.topic.deletedUpTo(segment));
   }
 
+  /** Undefined if the topic does not know, or if the segment was pruned. */
+  deletedBeforeMs(segment: Segment): Promise<number | undefined> {
+    return this.ask(segment, async () => this.topic.deletedBeforeMs?.(segment), undefined);
+  }
+
   /**
    * Works on the segments side by side. A segment begins when `work` has returned true for all that can have older messages of its
    * keys, and is left out otherwise. Returns true if `work` has done so for all segments.
@@ -174,12 +179,16 @@ export class TopicReader {
   }
 
   /** Repeats a question about a segment. Returns `end` if the segment was pruned. */
-  async place(segment: Segment, call: () => Promise<SegmentPlace>): Promise<SegmentPlace> {
+  place(segment: Segment, call: () => Promise<SegmentPlace>): Promise<SegmentPlace> {
+    return this.ask<SegmentPlace>(segment, call, 'end');
+  }
+
+  private async ask<T>(segment: Segment, call: () => Promise<T>, ifPruned: T): Promise<T> {
     for (let failures = 0; ; failures++) {
       try {
         return await orAborted(call(), this.options.signal);
       } catch (error) {
-        if (!(await this.mayRetry(segment, error, failures))) return 'end';
+        if (!(await this.mayRetry(segment, error, failures))) return ifPruned;
       }
     }
   }

@@ -1,6 +1,7 @@
 /** One comparison of the continuous audit: of the messages that the source has stored since the last one. */
 import {
   type AuditProgress,
+  auditedPeriod,
   belongTo,
   CopyMarks,
   type Difference,
@@ -16,7 +17,7 @@ import {
   summaryOf,
   type Unverified,
 } from '../../core/comparison/index.js';
-import { deletionText, isAboutCopies } from '../../core/health/index.js';
+import { copyDeletionText, deletionText, isAboutCopies } from '../../core/health/index.js';
 import { lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import { entryKey, hasReached, LAST_ID, later, positionBefore, type SegmentPlace } from '../../modules/entry/index.js';
 import type { Layout } from '../../modules/layout/index.js';
@@ -135,7 +136,8 @@ export async function auditRound(
     kept.set(id, { deletedUpTo, isUnsent: waits || hasReached(reached.get(id), source.ends.get(id)) });
   }
   // A step back during the comparison makes its result worthless. The next comparison begins at the new ends.
-  if (!ports.brokerCopies && lastStepBackMs(await ports.cursors.load()) > before.sinceMs) return undefined;
+  const cursors = ports.brokerCopies ? undefined : await ports.cursors.load();
+  if (cursors !== undefined && lastStepBackMs(cursors) > before.sinceMs) return undefined;
   ports.forgetLayouts?.();
   const traces = tracesOf(compare, destination.layout, before);
   const broken = await restartIfBroken(ports, { ...before, ...traces }, options);
@@ -150,22 +152,30 @@ export async function auditRound(
   const isConfirmed =
     inDoubt.length === 0 && !hasDifferences(found) && notCompared.every(({ reason }) => reason !== 'incomplete');
   const upToMs = isCut ? before.upToMs : Math.max(before.upToMs, source.atMs);
-  const deletedIn = holes.withEntries() ?? (found.unexamined > 0 ? await holes.deletedMeanwhile() : undefined);
+  const { withEntries, isUnknown } = holes.judge(cursors);
+  const deletedIn = withEntries ?? (found.unexamined > 0 ? await holes.deletedMeanwhile() : undefined);
   const hasOnlySeenCopies = spans.length === 0 && !holes.hadOriginals() && isStandby(ports, before);
-  const hasGap = holes.isPassed || deletedIn !== undefined;
+  const nowMs = timeOfDay(options.clock);
+  const hasUncompared = deletedIn !== undefined || inDoubt.length > 0;
+  // The audit of a classic topic keeps its messages, so a hole without a sign had none.
+  const isSound = !hasUncompared && !hasDifferences(found) && !(isUnknown && !ports.brokerCopies);
+  let { unverified } = before;
+  if (deletedIn !== undefined) unverified = await unverifiedOf(deletedIn, hasOnlySeenCopies, ports, options);
+  else if (!ports.brokerCopies && inDoubt.some(({ reason }) => reason === 'deleted'))
+    unverified = { atMs: nowMs, cause: copyDeletionText(ports.destination.cluster) };
   const progress: AuditProgress = {
     source: marksOf(source.layout, (id) => ({ after: reached.get(id) })),
     destination: marksOf(destination.layout, (id) =>
       marks.markOf(id, destination.ends.get(id), ports.floors?.get(id), kept.get(id)),
     ),
     spans: joinSpans(before.spans, spans),
-    sinceMs: hasGap || inDoubt.length > 0 ? timeOfDay(options.clock) : before.sinceMs,
+    sinceMs: hasUncompared || isUnknown ? nowMs : before.sinceMs,
+    soundSinceMs: isSound ? auditedPeriod(before).sinceMs : nowMs,
     ...traces,
     gaps: tracker?.gaps,
     confirmedAfter: tracker && isConfirmed ? confirmedAfter(before, source.layout) : undefined,
     waiting: holes.waiting(reached),
-    unverified:
-      deletedIn === undefined ? before.unverified : await unverifiedOf(deletedIn, hasOnlySeenCopies, ports, options),
+    unverified,
     upToMs,
     compared: before.compared + compared,
     notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
@@ -333,6 +343,7 @@ async function firstProgress(
     unverified: before?.unverified,
     ...tracesOf(compare, destination.layout),
     sinceMs: nowMs,
+    soundSinceMs: nowMs,
     upToMs: nowMs,
     compared: before?.compared ?? 0,
     notCompared: before?.notCompared ?? 0,

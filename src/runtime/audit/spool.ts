@@ -125,6 +125,7 @@ export class Spool {
       layout: () => topic.layout(),
       end: (segment) => topic.end(segment),
       deletedUpTo: (segment) => topic.deletedUpTo(segment),
+      deletedBeforeMs: async (segment) => topic.deletedBeforeMs?.(segment),
       ...(topic.storedBytes && { storedBytes: topic.storedBytes.bind(topic) }),
       read: (...call) => this.read(topic, ...call),
     };

@@ -4,6 +4,7 @@ import {
   type Difference,
   hasDifferences,
   isInDoubt,
+  type LedgerStart,
   type MovedCopy,
   type NotCompared,
   Slice,
@@ -25,6 +26,7 @@ import {
   StartTooLate,
   timeOfDay,
 } from './compare.js';
+import { auditedSinceMs, type LoadAudited, sourceKeptSinceMs } from './period.js';
 import { Progress } from './progress.js';
 import { ProgressStore } from './progress-store.js';
 import { TopicReader } from './reader.js';
@@ -51,6 +53,8 @@ export interface VerifyOptions extends CompareOptions {
   readonly onNote?: ((text: string) => void) | undefined;
   /** Called when the destination has stored messages that a repair has sent. */
   readonly onSent?: ((messages: number) => void) | undefined;
+  /** With `sinceMs`: deleted messages are not in doubt if the audit has compared them. */
+  readonly loadAudited?: LoadAudited | undefined;
   /** How many entries of the source are compared at a time. */
   readonly sliceEntries?: number | undefined;
 }
@@ -72,6 +76,11 @@ export interface VerifyResult extends ComparisonSummary {
   readonly notCompared: readonly (NotCompared & { readonly isInDoubt: boolean })[];
   /** Another reason for which the comparison is incomplete. */
   readonly doubt?: string;
+  /**
+   * Present if a cluster may have deleted messages that were not compared. The result then holds only for the messages that were
+   * published from this time on, in milliseconds since the epoch. With an earlier `sinceMs`, it is never `equal`.
+   */
+  readonly holdsSinceMs?: number;
 }
 
 /** An entry takes at most 26 bytes. */
@@ -91,7 +100,8 @@ export async function verifyDirection(ports: VerifyPorts, options: VerifyOptions
   );
   let isStored = stored !== undefined;
   const { result } = await verifyAfter(ports, options, stored === 'outdated' ? undefined : stored?.checkpoint, {
-    findDoubt: doubtAboutSource,
+    // A period without messages is no doubt.
+    findDoubt: sinceMs === undefined ? doubtAboutSource : async () => undefined,
     onBookmark(bookmark) {
       isStored = true;
       return store.save({ atMs: timeOfDay(clock), checkpoint: bookmark });
@@ -110,7 +120,7 @@ export async function verifyAfter(
   given: VerifyOptions,
   start: Start | undefined,
   hooks: {
-    /** Without it, a source without entries counts as equal. */
+    /** Without it, the messages that the source has deleted are of no interest, and a source without entries counts as equal. */
     readonly findDoubt?: typeof doubtAboutSource;
     /** Called between two slices, while nothing differs and nothing is pending. */
     readonly onBookmark?: (bookmark: Bookmark) => Promise<void>;
@@ -155,15 +165,43 @@ export async function verifyAfter(
   const { compare, summary, repaired } = done;
   doubt ??= await doubtAboutLosses(compare, options.sinceMs ?? 0);
   const hasUnread = recent !== undefined && recent.source.size > 0;
-  if (!hasUnread) doubt ??= await hooks.findDoubt?.(compare, summary);
+  // The slices of an earlier call have left no times.
+  const hasPeriod = hooks.findDoubt !== undefined && start === undefined && done.doubt === undefined && done.isLast;
+  const { holdsSinceMs, isAudited = false } = hasPeriod ? await periodOf(ports, options, done, recent?.source) : {};
+  if (!hasUnread && !isAudited) doubt ??= await hooks.findDoubt?.(compare, summary);
+  if (holdsSinceMs !== undefined && options.sinceMs !== undefined)
+    doubt ??= 'messages of the period may have been deleted before they were compared';
+  // The audit of a classic topic has confirmed single entries, so the others stay in doubt.
+  const isExcused = ({ reason }: NotCompared) => isAudited && reason === 'deleted' && !ports.brokerCopies;
   // The number of older messages is known only if all were read.
   const notCompared = summary.notCompared
     .filter(({ reason }) => !hasUnread || reason !== 'older')
-    .map((group) => ({ ...group, isInDoubt: isInDoubt(group, options.senders) }));
+    .map((group) => ({ ...group, isInDoubt: !isExcused(group) && isInDoubt(group, options.senders) }));
   return {
-    result: withVerdict({ ...summary, notCompared, repaired, ...(doubt === undefined ? {} : { doubt }) }),
+    result: withVerdict({
+      ...{ ...summary, notCompared, repaired },
+      ...(doubt === undefined ? {} : { doubt }),
+      ...(holdsSinceMs === undefined ? {} : { holdsSinceMs }),
+    }),
     bookmark: { ...done.bookmark, readBytes: progress.readBytes },
   };
+}
+
+/** With `isAudited`, the audit has compared the deleted messages of the period. */
+async function periodOf(
+  ports: VerifyPorts,
+  options: VerifyOptions,
+  { compare, ledgers, beforeMs: { gone, deleted } }: Sliced,
+  unread: VerifyMarks['source'] | undefined,
+): Promise<{ readonly holdsSinceMs?: number; readonly isAudited?: boolean }> {
+  const { clock, sinceMs = 0, loadAudited } = options;
+  const keptMs = await sourceKeptSinceMs(compare, ports, { ledgers, unread }, options);
+  const beforeMs = Math.min(timeOfDay(clock), Math.max(keptMs, gone, deleted));
+  if (beforeMs <= sinceMs) return {};
+  if (loadAudited === undefined || options.sinceMs === undefined) return { holdsSinceMs: beforeMs };
+  const auditedMs = await auditedSinceMs(loadAudited, { sinceMs, beforeMs }, options);
+  const holdsSinceMs = Math.max(auditedMs, ports.brokerCopies ? deleted : 0);
+  return holdsSinceMs <= sinceMs ? { isAudited: true } : { holdsSinceMs };
 }
 
 export function withVerdict(found: Omit<VerifyResult, 'result'>): VerifyResult {
@@ -179,6 +217,8 @@ interface Sliced {
   readonly repaired: number;
   readonly doubt: string | undefined;
   readonly isLast: boolean;
+  readonly ledgers: readonly LedgerStart[];
+  readonly beforeMs: Readonly<Compare['comparison']['beforeMs']>;
   readonly bookmark: Omit<Bookmark, 'readBytes'>;
 }
 
@@ -233,6 +273,11 @@ async function compareSlice(
   const { resume, slices } = slice.finish(seen, isReplicated);
   return {
     ...{ compare, summary, doubt, isLast: slice.isLast, repaired: (before?.repaired ?? 0) + (repair?.sent ?? 0) },
+    ledgers: [...(before?.ledgers ?? []), ...comparison.ledgerStarts()],
+    beforeMs: {
+      gone: Math.max(before?.beforeMs.gone ?? 0, comparison.beforeMs.gone),
+      deleted: Math.max(before?.beforeMs.deleted ?? 0, comparison.beforeMs.deleted),
+    },
     bookmark: {
       ...{ marks: { source, destination: resume }, slices, counts: summary, stepBackMs },
       source: withWitnesses(start?.source, readers.source),

@@ -7,6 +7,7 @@ import type { Clock } from '../../ports/index.js';
 import type { DirectionOperations, NamedDirection } from '../../ports/private/index.js';
 import { clearDifferences } from '../audit/auditor.js';
 import { timeOfDay } from '../audit/compare.js';
+import { loadAudited } from '../audit/period.js';
 import { untilAllowed } from '../audit/reader.js';
 import type { Spool } from '../audit/spool.js';
 import { type VerifyOptions, type VerifyResult, verifyDirection } from '../audit/verify.js';
@@ -20,7 +21,7 @@ export const STALL_MS = 5_000;
 export interface Verification
   extends Pick<
     VerifyOptions,
-    'sinceMs' | 'onEvent' | 'onDiffering' | 'onStep' | 'onProgress' | 'onNote' | 'onSent' | 'pace'
+    'sinceMs' | 'onEvent' | 'onDiffering' | 'onStep' | 'onProgress' | 'onNote' | 'onSent' | 'pace' | 'loadAudited'
   > {
   /** Keeps what is read for other directions. */
   readonly spool?: Spool | undefined;
@@ -70,6 +71,7 @@ export async function verifyStored(
         ...options,
         ttlMs: as === undefined ? messageTtlSeconds(selection, topic, from) * 1_000 : 0,
         senders: settingsFor(selection, topic).directions.flatMap((pair) => (pair[1] === to ? pair[0] : [])),
+        loadAudited: () => loadAudited(ports, options),
         patienceMs: isRunning === false ? 0 : PATIENCE_MS,
         ...(isRunning === undefined && { maxStallMs: STALL_MS }),
       },

@@ -12,7 +12,7 @@ import type { StateTopic } from '../state/index.js';
 import { required, schemaTranslator, segmentTopic, storeOf } from '../topic/index.js';
 import { namesOf } from './names.js';
 import { readPaceOf, segmentStatistics } from './read-paces.js';
-import { closedBefore, lastOldEntry } from './start-search.js';
+import { closedBefore, lastOldEntry, oldestLedgerMs } from './start-search.js';
 
 /** Safety margin below the broker's maximum message size. Brokers may never store an entry that is just below the maximum. */
 const RESERVE_BYTES = 1_024;
@@ -81,7 +81,11 @@ export function auditedTopic(cluster: AuditedCluster, options: AuditOptions): Au
   const { topic: given, name, isFrugal, ignoresRetention } = options;
   const topic = plainName(given);
   const { client } = cluster;
-  let retentionMs: Promise<number> | undefined;
+  let retention: Promise<number> | undefined;
+  const retentionMs = () => {
+    retention ??= ignoresRetention ? Promise.resolve(0) : retentionOf(cluster, topic);
+    return retention;
+  };
   const placeOf = async (segment: Segment) => ({
     ...{ client, segmentId: segment.segmentId, topic: segmentTopic(topic, segment), readerName: name },
     ...{ clock: systemClock, ...NO_REPORTS, pace: await readPaceOf(cluster.admin, given, segment, name) },
@@ -92,14 +96,20 @@ export function auditedTopic(cluster: AuditedCluster, options: AuditOptions): Au
     end: async (segment) => boundAt(await lastPositionOf(client, segmentTopic(topic, segment), name)),
     async deletedUpTo(segment) {
       // A broker does not report whether a segment had earlier ledgers than its oldest one. Only the retention policy rules that out.
-      retentionMs ??= ignoresRetention ? Promise.resolve(0) : retentionOf(cluster, topic);
       // The partitions of a migrated topic have no real creation time.
       const isKept =
         (isClassic(given) || !isLegacy(segment)) &&
-        Math.max(0, timeOfDay(systemClock) - segment.createdAtMs) < (await retentionMs);
+        Math.max(0, timeOfDay(systemClock) - segment.createdAtMs) < (await retentionMs());
       return isKept
         ? undefined
         : deletedUpTo({ client: cluster.client, topic: segmentTopic(topic, segment), readerName: name });
+    },
+    async deletedBeforeMs(segment) {
+      const retainedSinceMs = Math.max(0, Math.floor(timeOfDay(systemClock) - (await retentionMs())));
+      if (!isLegacy(segment)) return retainedSinceMs;
+      const createdAtMs = isClassic(given) ? segment.createdAtMs : 0;
+      const ledgerMs = await oldestLedgerMs(cluster.admin, segmentTopic(topic, segment), createdAtMs);
+      return Math.min(retainedSinceMs, ledgerMs ?? retainedSinceMs);
     },
     async storedBytes() {
       const sizeIn = (statistics: unknown) => Number(objectOf(statistics).storageSize);

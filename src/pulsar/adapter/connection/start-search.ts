@@ -24,6 +24,31 @@ export async function closedBefore(
   return last && { ledgerId: BigInt(last.ledgerId), entryId: LAST_ID };
 }
 
+const newestIn = reader(z.object({ ledgers: z.array(z.unknown()), lastLedgerCreatedTimestamp: z.string().nullish() }));
+
+/** A ledger that began within this time after the creation of its topic is the first one, in milliseconds. */
+const FIRST_LEDGER_MS = 1_000;
+
+/** A time at or after the start of the oldest ledger of a partition. 0 if the partition never had an earlier ledger. */
+export async function oldestLedgerMs(
+  admin: PulsarAdmin,
+  partition: string,
+  createdAtMs: number,
+): Promise<number | undefined> {
+  const statistics = await admin.read(`${persistentPath(partition)}/internalStats`, newestIn);
+  // Brokers create a partition when it is first used.
+  if (statistics.type === 'notFound') return 0;
+  const { ledgers, lastLedgerCreatedTimestamp } = resultOf(statistics);
+  if (ledgers.length > 1) {
+    const [oldest] = resultOf(await admin.read(`${persistentPath(partition)}/internal-info`, ledgersIn)).ledgers ?? [];
+    return oldest?.timestamp || undefined;
+  }
+  // biome-ignore lint/style/noRestrictedGlobals: parsing a text reads no clock.
+  const beganAtMs = Date.parse(lastLedgerCreatedTimestamp ?? '');
+  if (!(beganAtMs > 0)) return undefined;
+  return beganAtMs - createdAtMs < FIRST_LEDGER_MS ? 0 : beganAtMs;
+}
+
 /** One look reads this many entries, so that a single one with a wrong time does not mislead the search. */
 const SAMPLE_ENTRIES = 8;
 /** The search ends at a range of this many entries, which cost less to read than to search. */

@@ -1,5 +1,12 @@
 /** The findings of the audit of a classic topic, as a command has seen them when it began. It never closes later ones. */
-import { type AuditEvidence, type Gap, isSameGap, keepsCopies } from '../../../core/comparison/index.js';
+import {
+  type AuditEvidence,
+  type AuditedPeriod,
+  auditedPeriod,
+  type Gap,
+  isSameGap,
+  keepsCopies,
+} from '../../../core/comparison/index.js';
 import { hasReached, type SegmentPlace } from '../../../modules/entry/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { AuditStore } from '../../../ports/index.js';
@@ -10,6 +17,7 @@ import {
   loadProgress,
   type ReaderOptions,
   TopicReader,
+  timeOfDay,
   whyBroken,
 } from '../../../runtime/audit/index.js';
 import type { ClassicDirection } from '../verify/index.js';
@@ -34,6 +42,7 @@ export class AuditedGaps implements AuditEvidence {
     readonly gaps: readonly Gap[],
     /** Empty if that has happened to either cluster. */
     readonly confirmed: AuditEvidence['confirmed'],
+    private readonly continues: boolean,
   ) {}
 
   static async load(direction: ClassicDirection, options: ReaderOptions): Promise<AuditedGaps> {
@@ -49,12 +58,22 @@ export class AuditedGaps implements AuditEvidence {
     const ranges = [...confirmedAfter].map(
       ([id, after]) => [id, { after, through: progress?.source.get(id)?.after }] as const,
     );
-    const confirmed = new Map(onSource && onDestination ? ranges : []);
-    return new AuditedGaps(direction, options, store, progress ?? {}, onSource ? gaps : [], confirmed);
+    const onBoth = onSource && onDestination;
+    const confirmed = new Map(onBoth ? ranges : []);
+    return new AuditedGaps(direction, options, store, progress ?? {}, onSource ? gaps : [], confirmed, onBoth);
   }
 
   get description(): string | undefined {
     return describeFindings(this.found);
+  }
+
+  /** The period that the audit has compared by now. It begins after each gap that this command does not judge itself. */
+  async period(): Promise<AuditedPeriod | undefined> {
+    const progress = this.continues ? await loadProgress(this.store) : undefined;
+    if (progress === undefined) return undefined;
+    const { sinceMs, upToMs } = auditedPeriod(progress);
+    const later = (progress.gaps ?? []).filter((gap) => !this.gaps.some((one) => isSameGap(one, gap)));
+    return { sinceMs: Math.max(sinceMs, ...later.map(({ atMs }) => atMs)), upToMs };
   }
 
   /** Ask after the comparison, because the clusters can delete entries while it reads. */
@@ -99,10 +118,11 @@ export class AuditedGaps implements AuditEvidence {
   /** Ends the report of all findings. The audit then lets the source delete the missing messages. */
   async accept(): Promise<void> {
     const { gaps = [], differences } = this.found;
+    const givenUp = { confirmedAfter: undefined, soundSinceMs: timeOfDay(this.options.clock) };
     await changeFindings(this.store, this.options.clock, (found) => ({
       ...without(found, gaps),
       // The messages that are given up never had a copy.
-      ...(without(found, gaps).gaps?.length !== found.gaps?.length && { confirmedAfter: undefined }),
+      ...(without(found, gaps).gaps?.length !== found.gaps?.length && givenUp),
       differences: found.differences?.atMs === differences?.atMs ? undefined : found.differences,
     }));
   }

@@ -3,7 +3,7 @@ import { type AuditEvidence, type Gap, messagesIn } from '../../../core/comparis
 import { type Codecs, later, parseEntry } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
-import type { DifferingEntry, ReaderOptions } from '../../../runtime/audit/index.js';
+import type { DifferingEntry, LoadAudited, ReaderOptions } from '../../../runtime/audit/index.js';
 import { withVerdict } from '../../../runtime/audit/index.js';
 import {
   type CountedConsequence,
@@ -58,6 +58,7 @@ export interface RepairResult extends ClassicResult {
 
 type Comparer = (more: {
   audited: AuditEvidence | undefined;
+  loadAudited: LoadAudited;
   doubts: Doubts | undefined;
   onDiffering(entry: DifferingEntry): void;
 }) => Promise<ClassicResult>;
@@ -95,7 +96,8 @@ export async function verifyAndRepair(
     const start = later(before?.ends.get(id), before?.floors.get(id));
     getOrCreate(partitions, id, () => new PartitionRepair(context, entry, start)).missing.add(entry.stored, missing);
   };
-  const found = await compare({ audited: audit, doubts: context?.doubts, onDiffering });
+  const loadAudited = async () => audit?.period();
+  const found = await compare({ audited: audit, loadAudited, doubts: context?.doubts, onDiffering });
   const periodInDoubt = found.notCompared.some(({ reason }) => reason === 'deleted') && context?.doubts.remaining;
   const compared = { ...found, ...(periodInDoubt && { periodInDoubt }), ...(assumedMissing > 0 && { assumedMissing }) };
   const comparedAtMs = clock.now();

@@ -114,7 +114,8 @@ export async function verifyClassic(
     whyBroken(ports.destination, { createdAtMs: destination, witnesses: bookmark.destination }, options),
   ]);
   for (const reason of reasons) if (reason !== undefined) throw new Error(`${reason}. Repeat the command`);
-  return isEmpty ? { ...result, doubtCode: 'emptySource' } : result;
+  const hasOtherDoubt = options.sinceMs !== undefined && result.holdsSinceMs !== undefined;
+  return isEmpty && !hasOtherDoubt ? { ...result, doubtCode: 'emptySource' } : result;
 }
 
 export function noMessageText(cluster: string): string {

@@ -121,7 +121,9 @@ async function verifyDirection(expected: ExpectedDirection, options: ClassicVeri
   const stopped = expected.type === 'stopped' ? expected : undefined;
   try {
     const { doubtCode, ...compared } = await compareAll(expected, options);
-    const wasUsed = found.facts.get(from)?.wasWritten || compared.notCompared.length > 0;
+    // A period without messages is no doubt.
+    const wasUsed =
+      options.reading.sinceMs === undefined && (found.facts.get(from)?.wasWritten || compared.notCompared.length > 0);
     const isEmpty = compared.result === 'cannotTell' && doubtCode === 'emptySource';
     // Old copies are all that is left of a setup that has become one-way on purpose.
     const isOneWay = stopped?.sign === 'copies' && found.facts.get(to)?.cursors.has(from);

@@ -16,7 +16,7 @@ interface Pair {
 export function* unsentLines(operator: Operator, pair: Pair, result: VerifyResult, period?: Period): Iterable<string> {
   const { operation, isDryRun } = operator;
   if (!operation.repair || result.result === 'equal') return;
-  const messages = result.notCompared.find(({ reason }) => reason === 'deleted')?.messages ?? 0;
+  const messages = result.notCompared.find(({ reason, isInDoubt }) => reason === 'deleted' && isInDoubt)?.messages ?? 0;
   if (messages === 0) {
     if (result.repaired === 0 && !isDryRun) yield 'the repair has sent nothing';
     return;

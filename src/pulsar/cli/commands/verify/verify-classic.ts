@@ -11,6 +11,7 @@ import type { Session } from '../../operate/session.js';
 import { namedAmong, namesPattern, otherTopics } from '../../targets.js';
 import { compareClassic, repairLines } from './repair-classic.js';
 import { outcomeOf, reportDoubt, verificationOf } from './verify.js';
+import { periodLines } from './verify-period.js';
 import { resultLines } from './verify-text.js';
 import { withUnverified } from './verify-unverified.js';
 
@@ -109,6 +110,7 @@ function report(operator: Operator, { coverage, result, ...pair }: DirectionVerd
   } else if (result !== undefined) {
     operator.report(pair, [...resultLines(result, pair, true)].join('; '), { ...result });
     for (const line of repairLines(operator, pair, result)) operator.report(pair, line);
+    for (const line of periodLines(operator, pair, result)) operator.report(pair, line);
   } else if (coverage.type === 'notChecked') reportDoubt(operator, pair, coverage.reason);
 }
 

@@ -96,7 +96,9 @@ function notComparedText(
     pending: `${count} not replicated yet`,
     expired: `${count} older than the time to live`,
     skipped: `${count} that an operator has skipped`,
-    deleted: `${count} that ${to} does not have, and may have deleted`,
+    deleted: isInDoubt
+      ? `${count} that ${to} does not have, and may have deleted`
+      : `${count} that ${to} has deleted after the audit compared them`,
     gone: `${count} that ${from} has deleted`,
   };
   return texts[reason];

@@ -9,10 +9,13 @@ import type { Job } from '../../jobs.js';
 import type { Direction, Operator } from '../../operate/operator.js';
 import { plural } from '../../status/index.js';
 import { unsentLines } from './repair-doubts.js';
+import { periodLines } from './verify-period.js';
 import { DifferenceRanges } from './verify-ranges.js';
 import { progressLine, resultLines, type Unit } from './verify-text.js';
 
 const PROGRESS_MS = 5_000;
+const KEEP_ADVICE =
+  'for a verdict on a longer period from now on, give both clusters a retention of that length, or one of a few minutes and set audit: true';
 
 export function verify(operator: Operator, directions: readonly Direction[]): ReturnType<Job['run']> {
   return withSpool(directions, async (spool) => {
@@ -103,7 +106,8 @@ function report(operator: Operator, direction: NamedDirection, result: VerifyRes
   const { topic, last, repair } = operator.operation;
   const [summary = '', ...others] = resultLines(result, direction);
   operator.report(direction, summary, { ...result });
-  for (const line of others) operator.report(direction, line);
+  for (const line of [...others, ...periodLines(operator, direction, result)]) operator.report(direction, line);
+  if (result.result === 'cannotTell' && result.holdsSinceMs !== undefined && !repair) operator.log(KEEP_ADVICE);
   if ((!repair || operator.isDryRun) && result.missing + result.changed > 0) {
     const words = ['verify', topic, '--cluster', direction.from, '--to', direction.to];
     const command = operator.suggest([...words, ...(last === undefined ? [] : ['--last', last]), '--repair']);

@@ -9,6 +9,7 @@ import { NAMESPACE, onStage, pass, type Stage, TOPIC } from '../../../classic/st
 
 const A_B = `${TOPIC}, a -> b`;
 const ADVICE = expect.stringContaining('set audit: positions under classicTopics');
+const COVERS = expect.stringContaining(`${A_B}: the comparison covers only the messages from 20`);
 /** With tokens, the role may only consume, so it cannot read the retention. */
 const CONSUMER = { settings: { hasTokens: true } };
 
@@ -89,6 +90,8 @@ it('verify cannot tell if the destination may have deleted the copies', () =>
     expect(await verified(stage)).toEqual([
       3,
       `${A_B}: cannot tell: 2 messages compared: no difference; not compared: 3 messages that b does not have, and may have deleted`,
+      COVERS,
+      expect.stringMatching(/for a verdict on the recent messages: isthmus verify .* --last \d+s$/),
     ]);
   }));
 
@@ -107,6 +110,7 @@ it('verify cannot tell if the source has deleted all messages', () =>
     expect(await verified(stage)).toEqual([
       3,
       `${A_B}: cannot tell: 0 messages compared: no difference; a stores no message of the topic`,
+      COVERS,
     ]);
   }));
 
