@@ -20,4 +20,4 @@ export { remedyText } from './remedy.js';
 export { type StatusServer, type StatusServerOptions, startStatusServer } from './server.js';
 export { statusText } from './text.js';
 export { unclosedLines, unclosedText } from './unclosed-moves.js';
-export { duration, plural, printable, timeText, timeText } from './words.js';
+export { duration, plural, printable, timeText } from './words.js';
