@@ -75,4 +75,9 @@ export interface RepairPorts {
   append(segment: Segment, send: Send): Promise<SendResult>;
   /** Without a translator, schema versions are copied unchanged. */
   readonly schemas?: SchemaTranslator;
+  /**
+   * Runs `work` while no other repair of the direction runs. Rejects if another one does not end soon. `append` fails once the lock
+   * is lost. @internal
+   */
+  exclusively?<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T>;
 }

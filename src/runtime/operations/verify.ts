@@ -65,17 +65,20 @@ export async function verifyStored(
       throw new IsthmusError('invalidOperation', `the topic on ${to} has no \`repair\``);
     }
     const startMs = timeOfDay(clock);
-    const result = await verifyDirection(
-      { ...((await spool?.around(ports, options)) ?? ports), repair: isRepairing ? repair : undefined },
-      {
-        ...options,
-        ttlMs: as === undefined ? messageTtlSeconds(selection, topic, from) * 1_000 : 0,
-        senders: settingsFor(selection, topic).directions.flatMap((pair) => (pair[1] === to ? pair[0] : [])),
-        loadAudited: () => loadAudited(ports, options),
-        patienceMs: isRunning === false ? 0 : PATIENCE_MS,
-        ...(isRunning === undefined && { maxStallMs: STALL_MS }),
-      },
-    );
+    const verify = async () =>
+      verifyDirection(
+        { ...((await spool?.around(ports, options)) ?? ports), repair: isRepairing ? repair : undefined },
+        {
+          ...options,
+          ttlMs: as === undefined ? messageTtlSeconds(selection, topic, from) * 1_000 : 0,
+          senders: settingsFor(selection, topic).directions.flatMap((pair) => (pair[1] === to ? pair[0] : [])),
+          loadAudited: () => loadAudited(ports, options),
+          patienceMs: isRunning === false ? 0 : PATIENCE_MS,
+          ...(isRunning === undefined && { maxStallMs: STALL_MS }),
+        },
+      );
+    // The lock comes before the comparison, so that the comparison finds the copies of an earlier repair.
+    const result = await (isRepairing && repair?.exclusively ? repair.exclusively(verify, options.signal) : verify());
     const isRepaired = isRepairing && result.repaired >= result.missing + result.changed;
     const isCleared = isRepaired && (await clearDifferences(ports.store, startMs, clock).catch(() => false));
     return { result, isCleared };

@@ -12,6 +12,7 @@ import { movePorts } from '../move/index.js';
 import type { StateTopic, StoreName } from '../state/index.js';
 import { directionNames, required } from '../topic/index.js';
 import { directionsTo, type InventoryCluster, moveSubscriptions } from './inventory.js';
+import { withRepairLock } from './repair-lock.js';
 import { DirectionRecords } from './stored-direction.js';
 
 export type OperatedCluster = InventoryCluster & Pick<PulsarConnection, 'client' | 'brokerName'>;
@@ -101,10 +102,11 @@ function storedDirection(clusters: Clusters, subscriptionPrefix: string, directi
       if (as !== undefined) {
         const ends = { move: { topic, from, to, as }, from: source, to: destination, subscriptionPrefix };
         const { compared, repair } = await movePorts(ends);
-        return compare(compared, repair);
+        return compare(compared, withRepairLock(repair, destination, store));
       }
       const access = { topic, name: `${subscriptionPrefix}.verify` };
-      return compare(await auditPorts(source, destination, access), repairPorts(source, destination, access));
+      const repair = withRepairLock(repairPorts(source, destination, access), destination, store);
+      return compare(await auditPorts(source, destination, access), repair);
     },
     withCursors: (work) => work(state().cursors(store)),
     async whileHalted(work) {
