@@ -2,9 +2,10 @@
 import type { SupervisedCluster, SupervisorOptions } from 'isthmus';
 import { describe, expect, it } from 'vitest';
 import { formatAuditProgress, parseAuditProgress } from '../../../src/core/comparison/index.js';
-import { deferred, orAborted } from '../../../src/platform/index.js';
+import { deferred, orAborted, sharedAbortController } from '../../../src/platform/index.js';
 import type { AuditPorts } from '../../../src/ports/index.js';
 import { Auditor, clearDifferences } from '../../../src/runtime/audit/index.js';
+import { loadAudited } from '../../../src/runtime/audit/period.js';
 import { codecs } from '../../support/codecs.js';
 import { supervise, TestCluster } from '../supervisor/stage.js';
 import { Stage, type Stored } from './stage.js';
@@ -144,6 +145,27 @@ describe('the auditor', () => {
       expect(auditor.state()).toMatchObject({ compared: 3, notCompared: name === 'b' ? 2 : 0 });
       expect(auditor.state().verifiedSinceMs).toBeGreaterThan(deletedAtMs);
       expect(auditor.state().difference).toBeUndefined();
+      expect(auditor.state().unverified).toContain(`The retention on ${name} is too short`);
+    },
+  );
+
+  it.each([
+    ['has compared them', 'equal', () => undefined],
+    ['has found one missing', 'cannotTell', (stage: Stage) => stage.remove(stage.copies()[1] as Stored)],
+    ['had stopped before', 'cannotTell', (_: Stage, auditor: Auditor) => auditor.stop()],
+  ])(
+    'if both clusters have deleted the messages of a period and the audit %s, verify says %s',
+    async (_, result, act) => {
+      const { stage, auditor } = await audited();
+      const { clock } = stage;
+      const sinceMs = clock.now();
+      stage.writeMany(5);
+      await stage.advance();
+      act(stage, auditor);
+      await stage.advance(MINUTE);
+      for (const topic of [stage.a, stage.b]) stage.trim(topic, 0);
+      const load = () => loadAudited(stage.ports(), { clock, signal: sharedAbortController().signal });
+      expect(await stage.verify({}, { sinceMs, loadAudited: load })).toMatchObject({ result, compared: 0 });
     },
   );
 

@@ -13,8 +13,8 @@ export function noteAudits({ record, loop }: World, { audits }: SupervisorStatus
   }
 }
 
-/** True if the source has deleted a message before any status called it verified. A retention only delays that. */
-export function hasDeletedUnverified(world: World, direction: Direction): boolean {
+/** True if a cluster has deleted a message of the direction before any status called it verified. A retention only delays that. */
+export function hasDeletedUnverified(world: World, direction: Direction, side: 'from' | 'to'): boolean {
   const { record } = world;
   const verified = record.verified.get(showDirection(direction)) ?? [];
   return world.broker(direction.from).disk.history.some(({ topic, entry, atMs: storedAtMs }) => {
@@ -23,7 +23,7 @@ export function hasDeletedUnverified(world: World, direction: Direction): boolea
       topic === direction.topic &&
       deletions.some(
         ({ cluster, atMs }) =>
-          cluster === direction.from && !verified.some((one) => one.shownAtMs <= atMs && one.upToMs > storedAtMs),
+          cluster === direction[side] && !verified.some((one) => one.shownAtMs <= atMs && one.upToMs > storedAtMs),
       )
     );
   });
