@@ -1,12 +1,13 @@
 /** Explains why the destination lacks a message. A message without an explanation is missing. */
-import { entryKey, hasReached, type SourcePosition } from '../../modules/entry/index.js';
+import { entryKey, type SourcePosition } from '../../modules/entry/index.js';
 import { needsHash, type PartitionHasher } from '../../modules/fit-checks/internal.js';
 import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
 import { classicPartition, contains, type PartitionHash } from '../../modules/ring/index.js';
-import { type CursorRecord, recordOf } from '../replication/index.js';
+import type { CursorRecord } from '../replication/index.js';
 import type { BrokerCopies } from './broker-copies.js';
 import { keepsCopies } from './gaps.js';
 import { isPartition, type KeptSegment, type Original, type Retention } from './retention.js';
+import { type SendingFacts, wasNeverSent } from './unsent.js';
 
 /** `audited`: the destination has deleted the copy after the audit had compared it. */
 export type Absence = 'audited' | 'skipped' | 'expired' | 'deleted' | 'unplaced';
@@ -16,10 +17,7 @@ export interface AbsenceFacts {
   readonly nowMs: number;
   readonly cursors: ReadonlyMap<number, CursorRecord>;
   readonly destination: readonly KeptSegment[];
-  /**
-   * If true, a copy counts as deleted only if the cursor says that it was sent. The cursor does not say so for the entries before
-   * a start at the end of the topic.
-   */
+  /** If true, a copy does not count as deleted if the cursors prove that it was never sent. */
   readonly needsRecord: boolean;
 }
 
@@ -39,7 +37,7 @@ interface Options {
 }
 
 export class Absences {
-  private recorded: AbsenceFacts['cursors'] | undefined;
+  private recorded: SendingFacts | undefined;
   private isLayoutKnown = false;
   private readonly hashes = new Map<Segment, readonly number[]>();
 
@@ -51,7 +49,7 @@ export class Absences {
   learn({ nowMs, cursors, destination, needsRecord }: AbsenceFacts): void {
     this.options = { ...this.options, nowMs, skipped: new Set([...this.options.skipped, ...skippedIn(cursors)]) };
     this.isLayoutKnown = true;
-    this.recorded = needsRecord ? cursors : undefined;
+    this.recorded = needsRecord ? { cursors, destination, isMove: this.options.isMove === true } : undefined;
     this.retention.learn(destination);
     this.hashes.clear();
   }
@@ -98,8 +96,7 @@ export class Absences {
     if (brokerCopies?.mayBeUnplaced(original.segment, position)) return 'unplaced';
     if (skipped.size > 0 && skipped.has(entryKey(position))) return 'skipped';
     if (ttlMs > 0 && original.publishedAtMs < nowMs - ttlMs) return 'expired';
-    if (this.recorded && hasReached(recordOf(original.segment, this.recorded)?.incompleteUpTo, position))
-      return undefined;
+    if (this.recorded && wasNeverSent(original, position, this.recorded)) return undefined;
     const { retention } = this;
     const mayHaveDeleted = (place: number) =>
       retention.partitions === undefined

@@ -200,7 +200,7 @@ export class Compare {
 
   /**
    * Reads the destination, and reports each entry of the source that differs. Returns how far the destination was read. With
-   * `needsRecord`, a copy counts as deleted only if the cursor says that it was sent.
+   * `needsRecord`, a copy does not count as deleted if the cursors prove that it was never sent.
    */
   async readDestination(
     starts: Starts,

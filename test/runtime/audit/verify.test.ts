@@ -64,6 +64,35 @@ describe('the result of verify', () => {
     expect(await stage.verify({}, { sinceMs })).toMatchObject({ result: 'equal', compared: 5, notCompared });
   });
 
+  it.each([
+    ['the source', ['a']],
+    ['both clusters', ['a', 'b']],
+  ] as const)('a period that is deleted in part on %s is in doubt, and its rest is equal', async (_, names) => {
+    const stage = await replicated(0);
+    const sinceMs = stage.clock.now();
+    stage.writeMany(5);
+    await stage.advance();
+    for (const name of names) stage.trim(stage[name], 0);
+    const keptAtMs = stage.clock.now();
+    stage.writeMany(2);
+    await stage.advance();
+    stage.writeMany(3);
+    const { result, holdsSinceMs } = await stage.verify({}, { sinceMs });
+    expect([result, holdsSinceMs]).toEqual(['cannotTell', keptAtMs + 1]);
+    expect(await stage.verify({}, { sinceMs: holdsSinceMs })).toMatchObject({ result: 'equal', compared: 3 });
+  });
+
+  it('a period in which the source had a segment that it has pruned is in doubt', async () => {
+    const stage = await replicated(5);
+    const splitAtMs = stage.clock.now();
+    split(stage, stage.a);
+    stage.writeMany(2);
+    await stage.advance();
+    prune(stage.a);
+    stage.trim(stage.b, 0, 5);
+    expect(await stage.verify({}, { sinceMs: 1 })).toMatchObject({ result: 'cannotTell', holdsSinceMs: splitAtMs });
+  });
+
   it('a source that has deleted all its messages proves nothing', async () => {
     const stage = await replicated(5);
     stage.trim(stage.a, 0);
@@ -303,6 +332,19 @@ describe('a repair', () => {
       notCompared: [{ reason: 'deleted', messages: 20 - lost.length }],
     });
     expect(payloadsOf(stage.copies())).toEqual(lost);
+  });
+
+  it('after a reported loss, a repair does not send the messages that the destination has deleted', async () => {
+    const stage = await replicated(5);
+    stage.trim(stage.b, 0);
+    await stage.stop();
+    const cursors = stage.a.cursors('b');
+    const [[id, cursor] = []] = [...(await cursors.load())].filter(([segmentId]) => segmentId === 0);
+    if (id === undefined || cursor?.settled === undefined) throw new Error('the replicator has stored no cursor');
+    const losses = [{ certainty: 'possible', atMs: 1, to: cursor.settled, cause: 'a limit' }] as const;
+    await cursors.write(new Map([[id, { ...cursor, incompleteUpTo: cursor.settled, losses }]]));
+    const notCompared = [{ reason: 'deleted', messages: 5, isInDoubt: true }];
+    expect(await stage.verify({ repair: stage.repair })).toMatchObject({ repaired: 0, notCompared });
   });
 
   it('a repair sends the original of a changed message, and the changed copy remains a difference', async () => {

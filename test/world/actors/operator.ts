@@ -82,10 +82,9 @@ export class Operator extends Commands<World> {
       'verify',
       (process) => product.supervisor(process).verify(topic),
       (results = []) => {
-        for (const { from, to, result, doubt, changed, extra, outOfOrder } of results) {
+        for (const { from, to, result } of results) {
           record.count(`verify:${result}`);
-          const lacksOnlyAfterLoss = doubt?.includes('lost entries') === true && changed + extra + outOfOrder === 0;
-          record.verdicts.push({ topic, from, to, result, lacksOnlyAfterLoss });
+          record.verdicts.push({ topic, from, to, result });
         }
       },
     );

@@ -33,7 +33,7 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           const rule = wasDeleted ? 'messages: duplicate of a deleted copy' : 'messages: duplicate';
           const direction = { topic, from: message.origin, to: name };
           const isExcused =
-            wasDeleted && (mayBeSentAgain(world, direction, atMs) || hasPinGivenWay(world, name, seenAtMs, atMs));
+            wasDeleted && (mayBeSentAgain(world, direction) || hasPinGivenWay(world, name, seenAtMs, atMs));
           if (!isExcused && !world.record.duplicates.has(`${name} ${topic} ${payload} ${atMs}`)) {
             yield { rule, text: `${topic} on ${name} has ${payload} twice` };
           }
@@ -77,10 +77,9 @@ function* givenUpCopies(world: World, direction: Direction): Iterable<Violation>
     yield { rule: 'messages: given up', text: `${showDirection(direction)}: ${late} is sent after a reset to the end` };
 }
 
-/** The manual: a deleted copy can come again after a reset, and in a repair after a loss. */
-function mayBeSentAgain({ record }: World, direction: Direction, atMs: number): boolean {
-  const effects = record.effectsOf(direction);
-  return record.resets.some((one) => isAt(one, direction)) || (effects.length > 0 && atMs >= record.repairsFromMs);
+/** The manual: a deleted copy can come again after a reset. */
+function mayBeSentAgain({ record }: World, direction: Direction): boolean {
+  return record.resets.some((one) => isAt(one, direction));
 }
 
 /** The manual: a process that a full quota refuses lets the pin pass its last copies, and knows them only until it ends. */

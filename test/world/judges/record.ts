@@ -58,7 +58,7 @@ export class Record {
   readonly passed = new Set<string>();
   /** The duplicates that are judged. A later deletion must not change their rule. */
   readonly duplicates = new Map<string, Direction>();
-  readonly verdicts: (Direction & { readonly result: string; readonly lacksOnlyAfterLoss: boolean })[] = [];
+  readonly verdicts: (Direction & { readonly result: string })[] = [];
   /** By topic. `firstAtMs` is the start of the first attempt. */
   readonly cutovers = new Map<string, { readonly firstAtMs: number; isDone?: true }>();
   readonly pauses: (Direction & { readonly fromMs: number; readonly untilMs: number })[] = [];

@@ -70,7 +70,11 @@ export function* judgeStatus(world: World, process: string, { lags, problems }: 
 function hasCause(world: World, direction: Direction, where: string, code: string, text: string): boolean {
   const { record, mix } = world;
   const sinceMs = (record.soundAtMs.get(where) ?? 0) - OVERDUE_MS;
-  if (code === 'messagesNotVerified') return hasDeletedUnverified(world, direction);
+  if (code === 'messagesNotVerified') {
+    if (!text.includes(' lacks messages, ')) return hasDeletedUnverified(world, direction, 'from');
+    // A copy that has never arrived can look like a deleted one.
+    return hasDeletedUnverified(world, direction, 'to') || hasCause(world, direction, where, 'copiesDiffer', text);
+  }
   // The audit compares each message once, and can come to it late.
   if (record.effectsOf(direction).some(({ atMs }) => atMs > sinceMs || code === 'copiesDiffer')) return true;
   // The judge of messages decides whether a second copy is excused. To report one is right.
@@ -102,13 +106,11 @@ export function isDueToDuplicates(report: string, duplicates: number): boolean {
 export function* judgeVerdicts(world: World): Iterable<Violation> {
   const { record, mix } = world;
   for (const verdict of record.verdicts) {
-    // The manual: messages from before a start at the end count as missing, and so do deleted copies from before a reset.
+    // The manual: messages from before a start or a reset at the end count as missing.
     if (uses(mix, 'startsAtEnd')) continue;
-    if (record.resets.some((one) => isAt(one, verdict) && one.startAt !== 'earliest')) continue;
+    if (record.resets.some((one) => isAt(one, verdict) && one.startAt === 'latest')) continue;
     // The judge of messages decides whether a second copy is excused. It is out of order, and can make deleted ones seem missing.
     if (duplicatesIn(world, verdict) > 0) continue;
-    // The manual: after a reported loss, even a possible one, deleted copies of earlier messages count as missing.
-    if (verdict.lacksOnlyAfterLoss) continue;
     if (verdict.result !== 'different' || record.effectsOf(verdict).length > 0) continue;
     yield { rule: 'truth: false difference', text: `verify calls ${showDirection(verdict)} different` };
   }

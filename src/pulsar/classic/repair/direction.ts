@@ -2,7 +2,7 @@
 import { type AuditEvidence, type Gap, messagesIn } from '../../../core/comparison/index.js';
 import { type Codecs, later, parseEntry } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
-import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
+import { ConcurrencyLimit, getOrCreate, orUndefined } from '../../../platform/index.js';
 import type { DifferingEntry, LoadAudited, ReaderOptions } from '../../../runtime/audit/index.js';
 import { withVerdict } from '../../../runtime/audit/index.js';
 import {
@@ -23,7 +23,7 @@ export interface RepairOptions extends ReaderOptions {
   /** Without them, nothing is sent. */
   readonly ports: ClassicRepairPorts | undefined;
   readonly isDryRun: boolean;
-  /** True if the settings ask for an audit, so that its record may be read. */
+  /** True if the settings ask for an audit, so that its record must be read. */
   readonly isAudited: boolean;
   /** How many missing messages the result names at most. */
   readonly maxNamed: number;
@@ -77,7 +77,7 @@ export async function verifyAndRepair(
   const { ports, isDryRun, maxNamed, codecs, clock, sinceMs } = options;
   // These ends come first. A repair that stores a copy before them has noted that in the audit's record.
   const before = ports && (await direction.destination.replication(topic));
-  const audit = options.isAudited ? await auditOf(direction, options) : undefined;
+  const audit = await auditFor(direction, options);
   const counts: RepairCounts = { sent: 0, arrived: 0, refused: new Map(), acknowledged: new Map() };
   const plan = new RepairPlan();
   const context = ports && { ...options, from, ports, audit, counts, plan, doubts: new Doubts(options.assumedMissing) };
@@ -143,6 +143,12 @@ export async function verifyAndRepair(
       acknowledged: Array.from(counts.acknowledged, ([subscription, messages]) => ({ subscription, messages })),
     }),
   };
+}
+
+/** A repair records its start with the audit even if its own settings have none. Its role need not be able to read that record. */
+async function auditFor(direction: ClassicDirection, options: RepairOptions): Promise<AuditedGaps | undefined> {
+  if (options.isAudited) return auditOf(direction, options);
+  return options.ports && orUndefined(() => auditOf(direction, options));
 }
 
 /** Undefined if no audit has begun. The state topic is not opened then, because that would create it. */

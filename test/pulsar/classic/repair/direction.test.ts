@@ -301,12 +301,12 @@ describe('the gaps of the audit', () => {
   });
 
   it.for([
-    ['of recent messages', { sinceMs: NOW_MS }],
-    ['without the setting audit', { isAudited: false }],
-  ] as const)('a repair %s leaves the gap open', async ([, options]) => {
+    ['of recent messages leaves the gap open', { sinceMs: NOW_MS }, 1],
+    ['without the setting audit closes the gap too', { isAudited: false }, 0],
+  ] as const)('a repair %s', async ([, options, gaps]) => {
     const pair = withGap();
     await pair.audit([gapOf(1, 2)]);
-    expect([(await pair.repair(options)).repaired, (await pair.gaps()).length]).toEqual([2, 1]);
+    expect([(await pair.repair(options)).repaired, (await pair.gaps()).length]).toEqual([2, gaps]);
   });
 
   it.for([
