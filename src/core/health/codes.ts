@@ -251,7 +251,8 @@ export const PROBLEM_KINDS = Object.freeze({
    * The source has deleted messages before the audit compared them, so nothing shows that the destination has them. On a classic
    * topic, a time to live, a backlog quota or an operator has dropped the audit's backlog, and often the replicator's backlog too. The
    * problem lasts until an operator accepts it. On a standby on which the audit has only seen copies, it ends an hour after the last
-   * deletion. It also ends then on a scalable topic or a move, whose source lacks a retention.
+   * deletion. On a scalable topic or a move, a cluster lacks a retention. There the problem lasts for five minutes, at most once an
+   * hour, or for an hour if the audit was down or late.
    * Do: Raise the time to live or the quota, or give the source a retention. If Pulsar's replicator was behind at that time, let
    * applications send those messages again; a repair cannot. For a classic topic, then run `isthmus accept-loss TOPIC`.
    */

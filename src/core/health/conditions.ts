@@ -58,7 +58,7 @@ export function* auditConditions(
 function unverifiedCondition(place: Pick<DirectionAudit, 'topic' | 'from' | 'to'>, cause: string): Condition {
   const code = 'messagesNotVerified';
   if (!isAboutCopies(cause)) return { code, place, cause, command: commandFor('accept-loss', place) };
-  const remedy = `nothing, unless applications have begun to write on ${place.from}: ${place.to} may then lack their first messages. The warning ends an hour after the last deletion`;
+  const remedy = `nothing, unless applications have begun to write on ${place.from}: ${place.to} may then lack their first messages. The warning ends by itself`;
   return { code, place, cause, remedy };
 }
 
