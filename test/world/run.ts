@@ -1,6 +1,6 @@
 /** Runs one world: a start, the happenings, a last message in each segment, and the time in which all must settle. */
 import type { SupervisorStatus } from '../../src/index.js';
-import { noteAudits, restingAudits } from './judges/audits.js';
+import { noteAudits, overstatedAudits, restingAudits } from './judges/audits.js';
 import { judgePauses } from './judges/commands.js';
 import { leftAfterEnd, leftovers, mayAwaitChunks } from './judges/leftovers.js';
 import { judgeMemory, unreturnedMemory } from './judges/memory.js';
@@ -211,6 +211,7 @@ async function observe(world: World): Promise<Statuses> {
   for (const program of world.programs) {
     program.askStatus((status) => {
       noteAudits(world, status);
+      world.report(overstatedAudits(world, status));
       world.report(judgeStatus(world, program.name, status));
       world.report(judgeMemory(world, program, status));
       all.push(status);

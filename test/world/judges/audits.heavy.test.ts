@@ -37,6 +37,22 @@ it.each([
   expect(violations.map((one) => one.rule)).toEqual([rule]);
 });
 
+it('the judge objects to an audit that calls the messages of deleted ledgers verified', async () => {
+  const plan = {
+    seed: 1,
+    mix: { ...PLAIN, audit: true },
+    happenings: [at(60, 'stopProcess', 'a', { ms: 1_000 }), at(90, 'produce', 'a', { ms: 3_000 })],
+  };
+  expect((await runWorld(plan)).violations).toEqual([]);
+  const worlds = await buildWorlds({
+    what: 'the verified time stays after a deletion',
+    file: 'runtime/audit/round.ts',
+    from: 'sinceMs: hasUncompared || isUnknown ? nowMs : before.sinceMs,',
+    to: 'sinceMs: before.sinceMs,',
+  });
+  expect((await worlds.runWorld(plan)).violations.map(({ rule }) => rule)).toEqual(['truth: too little compared']);
+});
+
 it('the judge objects to the audit of a classic topic that stays off after a typo is corrected', async () => {
   const worlds = await buildStandbyWorlds({
     what: 'a topic without findings is never audited again',

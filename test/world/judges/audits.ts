@@ -13,6 +13,28 @@ export function noteAudits({ record, loop }: World, { audits }: SupervisorStatus
   }
 }
 
+/** The judge leaves out the messages that were stored this close to either end of a verified period. */
+const EDGE_MS = 1_000;
+
+/** An audit has compared at least as many messages as were stored, and then copied, in the period that its status calls verified. */
+export function* overstatedAudits(world: World, { audits }: SupervisorStatus): Iterable<Violation> {
+  for (const { verifiedSinceMs: sinceMs = 0, verifiedUpToMs: upToMs = 0, compared = 0, ...audit } of audits) {
+    const direction = world.directions.find((one) => isAt(audit, one));
+    if (direction === undefined || world.mix.move !== undefined) continue;
+    const storedOn = (cluster: string) =>
+      world.broker(cluster).disk.history.filter(({ topic }) => topic === audit.topic);
+    const own = storedOn(direction.from)
+      .filter(({ entry, atMs }) => entry.origin === undefined && atMs > sinceMs + EDGE_MS && atMs < upToMs - EDGE_MS)
+      .flatMap(({ entry }) => entry.payloads);
+    if (own.length <= compared) continue;
+    const copied = new Set(storedOn(direction.to).flatMap(({ entry }) => entry.payloads));
+    const verified = new Set(own.filter((payload) => copied.has(payload))).size;
+    if (verified <= compared) continue;
+    const text = `the audit of ${showDirection(direction)} calls ${verified} messages verified, and has compared ${compared}`;
+    yield { rule: 'truth: too little compared', text };
+  }
+}
+
 /** True if a cluster has deleted a message of the direction before any status called it verified. A retention only delays that. */
 export function hasDeletedUnverified(world: World, direction: Direction, side: 'from' | 'to'): boolean {
   const { record } = world;
