@@ -57,12 +57,14 @@ export interface FoundDifferences extends DifferenceCounts {
   readonly example: string;
 }
 
-/** The source has deleted messages before their comparison. Their number is unknown. */
+/** A cluster has deleted messages before their comparison. Their number is unknown. */
 export interface Unverified {
   /** When the latest case was found, in milliseconds since the epoch. */
   readonly atMs: number;
   /** That case, in words. */
   readonly cause: string;
+  /** True if the audit keeps no messages and has run on time. Without a retention, that happens at most changes of a ledger. */
+  readonly isRoutine?: boolean | undefined;
 }
 
 export interface AuditProgress {
@@ -156,7 +158,7 @@ export const { format: formatAuditProgress, parse: parseAuditProgress } = versio
     traces: optional(record({ source: trace, destination: trace })),
     confirmedAfter: optional(map(integer, place)),
     waiting: optional(map(integer, entry)),
-    unverified: optional(record<Unverified>({ atMs: integer, cause: text })),
+    unverified: optional(record<Unverified>({ atMs: integer, cause: text, isRoutine: optional(flag) })),
     gaps: optional(list(gap)),
     duplicates: optional(integer),
     differences: optional(

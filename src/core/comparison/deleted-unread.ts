@@ -45,8 +45,9 @@ export function owedInHole(
   if (cursor === undefined) return hole.deletedUpTo === 'end' ? 'unknown' : 'none';
   const { after, last } = owedIn(cursor);
   if (last.some((end) => isUnreadIn(hole, end, compared))) return 'some';
-  // A full list has dropped a ledger that the audit has not read. The source deletes its oldest ledger first.
-  if (isAfter(after, hole.after)) return last.length === OWED_LEDGERS ? 'some' : 'unknown';
+  // Once the list is full, `after` is the last entry of the ledger that has left it.
+  if (last.length === OWED_LEDGERS && isUnreadIn(hole, after, compared)) return 'some';
+  if (isAfter(after, hole.after)) return 'unknown';
   const isInLedger = (end: SourcePosition) =>
     isAfter(end, hole.after) && hasReached(hole.deletedUpTo, { ...end, entryId: 0n });
   return last.some(isInLedger) || isAfter(cursor.incompleteUpTo, hole.after) ? 'unknown' : 'none';

@@ -22,4 +22,5 @@ export * from './quota.js';
 export * from './read-pace.js';
 export type { KeptSegment } from './retention.js';
 export * from './slice.js';
+export * from './unverified.js';
 export * from './verdict.js';

@@ -188,6 +188,7 @@ export class Auditor {
     await ports.hold?.();
     const round = await auditRound(ports, before, {
       ...{ clock, signal, maxEntries, stalled, codecs: await this.options.codecs(), ttlMs: this.settings.ttlMs },
+      intervalMs: this.settings.intervalMs,
       pace: (entries) => untilAllowed(this.limit, entries, signal),
       isWanted: isResponsible,
       isUrgent: () => this.isUrgent,

@@ -4,6 +4,7 @@ import {
   describeDifferences,
   type FoundDifferences,
   formatAuditProgress,
+  isOver,
   messagesIn,
   parseAuditProgress,
   type Unverified,
@@ -18,8 +19,6 @@ export type Findings = Pick<AuditProgress, 'differences' | 'gaps' | 'confirmedAf
 const SAVING_MS = 3_000;
 /** A difference is reported for this time after the latest one, unless an operator repairs the topic. A gap has no such limit. */
 const KEEP_DIFFERENCES_MS = 24 * 3_600_000;
-/** Deleted messages that need no operator are reported for this time after the latest case. */
-const KEEP_UNVERIFIED_MS = 3_600_000;
 const NONE = { missing: 0, changed: 0, extra: 0, outOfOrder: 0, unexamined: 0 };
 
 export async function loadProgress(store: AuditStore): Promise<AuditProgress | undefined> {
@@ -35,7 +34,7 @@ export function recentDifferences(found: FoundDifferences | undefined, nowMs: nu
 export function openUnverified({ unverified, traces }: AuditProgress, nowMs: number): Unverified | undefined {
   if (unverified === undefined) return undefined;
   const endsByItself = traces === undefined || isAboutCopies(unverified.cause);
-  return endsByItself && nowMs - unverified.atMs >= KEEP_UNVERIFIED_MS ? undefined : unverified;
+  return endsByItself && isOver(unverified, nowMs) ? undefined : unverified;
 }
 
 /** The findings that are still reported, in words. */

@@ -8,14 +8,15 @@ import {
   type DifferenceCounts,
   GapTracker,
   hasDifferences,
+  isOnTime,
   joinSpans,
   type LateCopy,
   type MovedCopy,
   markOf,
   messagesIn,
+  nextUnverified,
   type Places,
   summaryOf,
-  type Unverified,
 } from '../../core/comparison/index.js';
 import { copyDeletionText, deletionText, isAboutCopies } from '../../core/health/index.js';
 import { lastStepBackMs, recordOf } from '../../core/replication/index.js';
@@ -46,6 +47,8 @@ export interface RoundPorts extends ComparedPorts {
 export interface RoundOptions extends CompareOptions {
   /** A comparison reads at most this number of source entries, which limits its memory. */
   readonly maxEntries: number;
+  /** The pause between two comparisons, in milliseconds. */
+  readonly intervalMs: number;
   /** The comparison is given up when this returns false while it waits for the replicator. */
   readonly isWanted: () => boolean;
   /** True if a quota leaves no time to wait for a replicator that lags. */
@@ -159,10 +162,11 @@ export async function auditRound(
   const hasUncompared = deletedIn !== undefined || inDoubt.length > 0;
   // The audit of a classic topic keeps its messages, so a hole without a sign had none.
   const isSound = !hasUncompared && !hasDifferences(found) && !(isUnknown && !ports.brokerCopies);
-  let { unverified } = before;
-  if (deletedIn !== undefined) unverified = await unverifiedOf(deletedIn, hasOnlySeenCopies, ports, options);
-  else if (!ports.brokerCopies && inDoubt.some(({ reason }) => reason === 'deleted'))
-    unverified = { atMs: nowMs, cause: copyDeletionText(ports.destination.cluster) };
+  const lacksCopies = !ports.brokerCopies && inDoubt.some(({ reason }) => reason === 'deleted');
+  let cause = lacksCopies ? copyDeletionText(ports.destination.cluster) : undefined;
+  if (deletedIn !== undefined) cause = await causeOf(deletedIn, hasOnlySeenCopies, ports);
+  const isRoutine = !ports.brokerCopies && isOnTime(nowMs - before.upToMs, options.intervalMs);
+  const unverified = cause === undefined ? undefined : { atMs: nowMs, cause, ...(isRoutine && { isRoutine }) };
   const progress: AuditProgress = {
     source: marksOf(source.layout, (id) => ({ after: reached.get(id) })),
     destination: marksOf(destination.layout, (id) =>
@@ -175,7 +179,7 @@ export async function auditRound(
     gaps: tracker?.gaps,
     confirmedAfter: tracker && isConfirmed ? confirmedAfter(before, source.layout) : undefined,
     waiting: holes.waiting(reached),
-    unverified,
+    unverified: nextUnverified(before.unverified, unverified),
     upToMs,
     compared: before.compared + compared,
     notCompared: inDoubt.reduce((sum, { messages }) => sum + messages, before.notCompared),
@@ -364,15 +368,10 @@ function marksOf<Mark>({ segments }: Layout, of: (segmentId: number) => Mark) {
   return new Map(Array.from(segments, ([id, segment]) => [id, { ...markOf(segment), ...of(id) }]));
 }
 
-async function unverifiedOf(
-  segmentId: number,
-  hasOnlySeenCopies: boolean,
-  ports: RoundPorts,
-  { clock }: RoundOptions,
-): Promise<Unverified> {
+async function causeOf(segmentId: number, hasOnlySeenCopies: boolean, ports: RoundPorts): Promise<string> {
   const [from, to] = [ports.source.cluster, ports.destination.cluster];
   const why = (await ports.whyDropped?.(segmentId)) ?? `The retention on ${from} is too short for the audit`;
-  return { atMs: timeOfDay(clock), cause: deletionText({ from, to, why, hasOnlySeenCopies }) };
+  return deletionText({ from, to, why, hasOnlySeenCopies });
 }
 
 function exampleOf(

@@ -25,6 +25,11 @@ describe('a hole from entry 5:3 to the end of ledger 7', () => {
     ['had entries if its ledger has gone on', 'some', cursorAfter(['5:3', '5:4', '8:0'])],
     ['had entries if a whole ledger was in it', 'some', cursorAfter(['5:3', '6:0', '8:0'])],
     ['had entries if the cursor is many ledgers ahead', 'some', cursorAfter(['6:0', '8:0', '9:0', '10:0', '11:0'])],
+    [
+      'is unknown if only later ledgers have left the list',
+      'unknown',
+      cursorAfter(['8:0', '9:0', '10:0', '11:0', '12:0']),
+    ],
     ['had none if the next entry is in a later ledger', 'none', cursorAfter(['5:2', '5:3', '8:0'])],
     ['is unknown with the cursor of an earlier release', 'unknown', { ...sessionRecord(1), settled: at('8:0') }],
     ['is unknown if the replicator has lost entries', 'unknown', cursorAfter(['8:0'], { incompleteUpTo: at('6:0') })],

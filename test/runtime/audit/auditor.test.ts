@@ -12,6 +12,14 @@ import { Stage, type Stored } from './stage.js';
 
 const MINUTE = 60_000;
 
+/** Replicates new messages, and lets the source delete all but the last one. Returns the time of that. */
+async function deleteUncompared(stage: Stage): Promise<number> {
+  stage.writeMany(5);
+  await stage.advance();
+  stage.trim(stage.a, 0, stage.a.entries(0).length - 1);
+  return stage.clock.now();
+}
+
 describe('the auditor', () => {
   /** Starts a replicator and an auditor, and waits until the audit has begun. */
   async function audited({ bytesPerSecond = 1e9, intervalMs = 10_000, ports = (given: AuditPorts) => given } = {}) {
@@ -145,7 +153,7 @@ describe('the auditor', () => {
       expect(auditor.state()).toMatchObject({ compared: 3, notCompared: name === 'b' ? 2 : 0 });
       expect(auditor.state().verifiedSinceMs).toBeGreaterThan(deletedAtMs);
       expect(auditor.state().difference).toBeUndefined();
-      expect(auditor.state().unverified).toContain(`The retention on ${name} is too short`);
+      if (name === 'b') expect(auditor.state().unverified).toContain('The retention on b is too short');
     },
   );
 
@@ -169,7 +177,7 @@ describe('the auditor', () => {
     },
   );
 
-  it('deletions before the comparison are one report while they go on, which ends an hour after the last one', async () => {
+  it('deletions between timely comparisons are reported for five minutes of an hour, and each moves the verified time', async () => {
     const { stage, auditor } = await audited();
     stage.writeMany(1);
     await stage.advance(MINUTE);
@@ -177,17 +185,29 @@ describe('the auditor', () => {
     stage.writeMany(1);
     await stage.advance(MINUTE - 1_000);
     expect(auditor.state().unverified).toBeUndefined();
-    for (let deletions = 0; deletions < 2; deletions++) {
-      await stage.advance(2_000);
-      stage.writeMany(5);
-      await stage.advance();
-      stage.trim(stage.a, 0, stage.a.entries(0).length - 1);
-      await stage.advance(40 * MINUTE - 5_000);
-      expect(auditor.state().unverified).toMatch(/^a has deleted messages .* retention on a/);
+    await stage.advance(2_000);
+    const reportedAt: number[] = [];
+    for (let minute = 0; minute < 70; minute += 2) {
+      const deletedAtMs = await deleteUncompared(stage);
+      await stage.advance(2 * MINUTE - 3_000);
+      expect(auditor.state().verifiedSinceMs).toBeGreaterThan(deletedAtMs);
+      if (auditor.state().unverified?.match(/^a has deleted messages .* retention on a/)) reportedAt.push(minute);
     }
-    stage.writeMany(5);
-    await stage.advance(21 * MINUTE);
-    expect(auditor.state().unverified).toBeUndefined();
+    expect(reportedAt).toEqual([0, 2, 60, 62]);
+  });
+
+  it('deletions while the audit was down are reported for an hour', async () => {
+    const { stage, auditor, start } = await audited();
+    stage.writeMany(1);
+    await stage.advance(MINUTE);
+    auditor.stop();
+    await deleteUncompared(stage);
+    await stage.advance(10 * MINUTE);
+    const next = start();
+    await stage.advance(59 * MINUTE);
+    expect(next.state().unverified).toContain('a has deleted messages');
+    await stage.advance(3 * MINUTE);
+    expect(next.state().unverified).toBeUndefined();
   });
 
   it('the audit begins anew on a destination that was deleted and created again', async () => {
