@@ -22,10 +22,12 @@ export function wasNeverSent(
   const cursor = recordOf(segment, cursors);
   const { incompleteUpTo, losses = [] } = cursor ?? {};
   if (cursor === undefined || incompleteUpTo === undefined || !hasReached(incompleteUpTo, position)) return false;
-  // A reset forgets what was sent. Before Pulsar's `migrate`, its own replicator has sent the entries of a legacy segment.
-  if (resetSessionOf(cursors) > MAX_SESSION_STEP || (isLegacy(segment) && !isMove)) return false;
+  // Before Pulsar's `migrate`, its own replicator has sent the entries of a legacy segment.
+  if (isLegacy(segment) && !isMove) return false;
   if (losses.some(({ to }) => hasReached(to ?? 'end', incompleteUpTo))) return false;
   const { after: beganAfter } = owedIn(cursor);
+  // A reset forgets what was sent.
+  if (hasReached(beganAfter, incompleteUpTo) && resetSessionOf(cursors) > MAX_SESSION_STEP) return false;
   if (beganAfter !== undefined && isSameEntry(beganAfter, incompleteUpTo)) return true;
   // The first pass of a comparison knows only the second, and both passes must agree.
   const secondMs = Math.floor(publishedAtMs / 1_000) * 1_000;

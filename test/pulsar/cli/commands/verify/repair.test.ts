@@ -209,9 +209,10 @@ it('two repairs at once store each message once', () =>
 
 it('a repair goes on after an unload that leaves its sends without an answer', () =>
   onStage({}, async (stage) => {
-    await stage.drop(40);
+    // A repair has fewer messages in flight, so it cannot end before the unload.
+    await stage.drop(600);
     afterCopies(stage, 5, () => stage.broker('b').unload(stage.topic('b').name));
-    expect(await said(stage, CONFIRMED)).toEqual([0, has('40 messages sent again')]);
+    expect(await said(stage, CONFIRMED)).toEqual([0, has('600 messages sent again')]);
     expect(stage.topic('b').ledgers.entries.filter(({ isMarker }) => isMarker)).toHaveLength(2);
     await expectWhole(stage);
   }));
