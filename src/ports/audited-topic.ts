@@ -20,8 +20,13 @@ export interface AuditedTopic {
   end(segment: Segment): Promise<SourcePosition | undefined>;
   /** Entries up to this position may be deleted, and all later ones are kept. Undefined only if none was ever deleted. */
   deletedUpTo(segment: Segment): Promise<SourcePosition | undefined>;
-  /** The deleted entries were stored before this time; 0 if there are none. Undefined if the topic does not know. @internal */
-  deletedBeforeMs?(segment: Segment): Promise<number | undefined>;
+  /**
+   * Like `deletedUpTo`, but the present retention rules no deletion out, because it may have been raised. If the segment shows it,
+   * `beforeMs` is a time before which the deleted entries were stored; 0 if there are none. @internal
+   */
+  deletedPart?(
+    segment: Segment,
+  ): Promise<{ readonly upTo: SourcePosition | undefined; readonly beforeMs: number | undefined }>;
   /** About how many bytes the entries of the topic have. With it, a long comparison reports the time that remains. */
   storedBytes?(): Promise<number>;
   /**

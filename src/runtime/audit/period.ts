@@ -11,7 +11,7 @@ import {
 import { lastStepBackMs, recordOf } from '../../core/replication/index.js';
 import { hasReached } from '../../modules/entry/index.js';
 import type { AuditPorts } from '../../ports/index.js';
-import { type Compare, type ComparedPorts, timeOfDay } from './compare.js';
+import { type Compare, type ComparedPorts, type CompareOptions, timeOfDay } from './compare.js';
 import { loadProgress } from './findings.js';
 import { type ReaderOptions, TopicReader } from './reader.js';
 
@@ -30,13 +30,15 @@ export async function sourceKeptSinceMs(
   { source: { layout }, readers: { source } }: Compare,
   ports: ComparedPorts,
   read: { readonly ledgers: readonly LedgerStart[]; readonly unread: Places | undefined },
-  { clock }: ReaderOptions,
+  { clock, sinceMs }: CompareOptions,
 ): Promise<number> {
   const deleted = await Promise.all(
     Array.from(layout.segments.values(), async (segment) => {
-      const deletedUpTo = await source.deletedUpTo(segment);
+      // Without a period, the time decides no verdict, so the retention is evidence enough.
+      if (sinceMs === undefined && (await source.deletedUpTo(segment)) === undefined) return [];
+      const { upTo: deletedUpTo, beforeMs: deletedBeforeMs } = await source.deletedPart(segment);
       if (hasReached(read.unread?.get(segment.segmentId), deletedUpTo)) return [];
-      return { segment, deletedUpTo, deletedBeforeMs: await source.deletedBeforeMs(segment) };
+      return { segment, deletedUpTo, deletedBeforeMs };
     }),
   );
   // A source deletes an entry only after a stored cursor has passed it, so the cursors are loaded last.

@@ -87,9 +87,12 @@ export class TopicReader {
     return this.place(segment, () => this.topic.deletedUpTo(segment));
   }
 
-  /** Undefined if the topic does not know, or if the segment was pruned. */
-  deletedBeforeMs(segment: Segment): Promise<number | undefined> {
-    return this.ask(segment, async () => this.topic.deletedBeforeMs?.(segment), undefined);
+  /** See `AuditedTopic.deletedPart`. */
+  async deletedPart(
+    segment: Segment,
+  ): Promise<{ readonly upTo: SegmentPlace; readonly beforeMs?: number | undefined }> {
+    const part = await this.ask(segment, async () => this.topic.deletedPart?.(segment), undefined);
+    return part ?? { upTo: await this.deletedUpTo(segment) };
   }
 
   /**

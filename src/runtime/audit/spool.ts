@@ -125,7 +125,7 @@ export class Spool {
       layout: () => topic.layout(),
       end: (segment) => topic.end(segment),
       deletedUpTo: (segment) => topic.deletedUpTo(segment),
-      deletedBeforeMs: async (segment) => topic.deletedBeforeMs?.(segment),
+      ...(topic.deletedPart && { deletedPart: topic.deletedPart.bind(topic) }),
       ...(topic.storedBytes && { storedBytes: topic.storedBytes.bind(topic) }),
       read: (...call) => this.read(topic, ...call),
     };

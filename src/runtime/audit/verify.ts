@@ -165,8 +165,8 @@ export async function verifyAfter(
   const { compare, summary, repaired } = done;
   doubt ??= await doubtAboutLosses(compare, options.sinceMs ?? 0);
   const hasUnread = recent !== undefined && recent.source.size > 0;
-  // The slices of an earlier call have left no times.
-  const hasPeriod = hooks.findDoubt !== undefined && start === undefined && done.doubt === undefined && done.isLast;
+  // The slices of an earlier call have left no times, so the period then begins later than it could.
+  const hasPeriod = hooks.findDoubt !== undefined && done.doubt === undefined && done.isLast;
   const { holdsSinceMs, isAudited = false } = hasPeriod ? await periodOf(ports, options, done, recent?.source) : {};
   if (!hasUnread && !isAudited) doubt ??= await hooks.findDoubt?.(compare, summary);
   if (holdsSinceMs !== undefined && options.sinceMs !== undefined)

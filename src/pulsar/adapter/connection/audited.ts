@@ -81,11 +81,9 @@ export function auditedTopic(cluster: AuditedCluster, options: AuditOptions): Au
   const { topic: given, name, isFrugal, ignoresRetention } = options;
   const topic = plainName(given);
   const { client } = cluster;
-  let retention: Promise<number> | undefined;
-  const retentionMs = () => {
-    retention ??= ignoresRetention ? Promise.resolve(0) : retentionOf(cluster, topic);
-    return retention;
-  };
+  let retentionMs: Promise<number> | undefined;
+  const beforeOldest = (segment: Segment) =>
+    deletedUpTo({ client, topic: segmentTopic(topic, segment), readerName: name });
   const placeOf = async (segment: Segment) => ({
     ...{ client, segmentId: segment.segmentId, topic: segmentTopic(topic, segment), readerName: name },
     ...{ clock: systemClock, ...NO_REPORTS, pace: await readPaceOf(cluster.admin, given, segment, name) },
@@ -96,20 +94,18 @@ export function auditedTopic(cluster: AuditedCluster, options: AuditOptions): Au
     end: async (segment) => boundAt(await lastPositionOf(client, segmentTopic(topic, segment), name)),
     async deletedUpTo(segment) {
       // A broker does not report whether a segment had earlier ledgers than its oldest one. Only the retention policy rules that out.
+      retentionMs ??= ignoresRetention ? Promise.resolve(0) : retentionOf(cluster, topic);
       // The partitions of a migrated topic have no real creation time.
       const isKept =
         (isClassic(given) || !isLegacy(segment)) &&
-        Math.max(0, timeOfDay(systemClock) - segment.createdAtMs) < (await retentionMs());
-      return isKept
-        ? undefined
-        : deletedUpTo({ client: cluster.client, topic: segmentTopic(topic, segment), readerName: name });
+        Math.max(0, timeOfDay(systemClock) - segment.createdAtMs) < (await retentionMs);
+      return isKept ? undefined : beforeOldest(segment);
     },
-    async deletedBeforeMs(segment) {
-      const retainedSinceMs = Math.max(0, Math.floor(timeOfDay(systemClock) - (await retentionMs())));
-      if (!isLegacy(segment)) return retainedSinceMs;
+    async deletedPart(segment) {
+      const upTo = await beforeOldest(segment);
+      if (!isLegacy(segment)) return { upTo, beforeMs: undefined };
       const createdAtMs = isClassic(given) ? segment.createdAtMs : 0;
-      const ledgerMs = await oldestLedgerMs(cluster.admin, segmentTopic(topic, segment), createdAtMs);
-      return Math.min(retainedSinceMs, ledgerMs ?? retainedSinceMs);
+      return { upTo, beforeMs: await oldestLedgerMs(cluster.admin, segmentTopic(topic, segment), createdAtMs) };
     },
     async storedBytes() {
       const sizeIn = (statistics: unknown) => Number(objectOf(statistics).storageSize);

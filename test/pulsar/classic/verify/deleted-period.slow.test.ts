@@ -27,6 +27,17 @@ it.each([[['a']], [['a', 'b']]])(
     }),
 );
 
+it('a retention that is set after the deletion does not make the period equal', () =>
+  onStage(DELETING, async (stage) => {
+    await loseAndDelete(stage, ['a', 'b']);
+    const retention = { retentionTimeInMinutes: -1, retentionSizeInMB: -1 };
+    for (const name of ['a', 'b']) {
+      const { namespaces } = stage.broker(name).disk;
+      namespaces.set(NAMESPACE, { ...namespaces.get(NAMESPACE), retention });
+    }
+    expect((await stage.call(LAST_HOUR)).code).toBe(3);
+  }));
+
 it('verify of a pattern cannot tell if the source has deleted all messages of the period, until the period is over', () =>
   onStage(DELETING, async (stage) => {
     await stage.drop(5);
@@ -53,7 +64,7 @@ it('an audit excuses the deleted messages of the time in which it ran, also righ
       for (const name of ['a', 'b']) stage.roll(name);
     }
     const { code, said } = await stage.call(`verify ${TOPIC} --last 2m`, AUDITED);
-    expect([code, said[0], codesOf(supervisor)]).toEqual([0, expect.stringContaining('equal: 0 messages'), []]);
+    expect([code, said.at(-1), codesOf(supervisor)]).toEqual([0, expect.stringContaining('equal: 0 messages'), []]);
     expect((await stage.call(LAST_HOUR, AUDITED)).code).toBe(3);
   }));
 
