@@ -58,7 +58,7 @@ export function* auditConditions(
 function unverifiedCondition(place: Pick<DirectionAudit, 'topic' | 'from' | 'to'>, cause: string): Condition {
   const code = 'messagesNotVerified';
   if (!isAboutCopies(cause)) return { code, place, cause, command: commandFor('accept-loss', place) };
-  const remedy = `nothing, unless applications have begun to write on ${place.from}: ${place.to} may then lack their first messages. The warning ends by itself`;
+  const remedy = `nothing, unless applications have begun to write on ${place.from}: ${place.to} may then lack their first messages. The warning ends an hour after the last deletion`;
   return { code, place, cause, remedy };
 }
 
@@ -101,7 +101,7 @@ function* topicConditions(facts: TopicFacts): Iterable<Condition> {
     yield* auditConditions(topic, audit);
     // This audit keeps no messages, and the report ends by itself.
     const { from, to } = audit;
-    const remedy = `give the topic a retention of a few auditIntervalSeconds on ${from} and on ${to}. The warning ends an hour after the last deletion`;
+    const remedy = `give the topic a retention of a few auditIntervalSeconds on ${from} and on ${to}. The warning ends by itself`;
     if (cause !== undefined) yield { code: 'messagesNotVerified', place: { topic, from, to }, cause, remedy };
   }
   for (const { from, to } of notKept) {
