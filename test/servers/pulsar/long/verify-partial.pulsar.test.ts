@@ -14,7 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => stage?.close());
 
-it.concurrent('messages that a reset has left out are missing, and those that the destination has deleted are missing only if it should retain them', {
+it.concurrent('messages that a reset has left out are missing after an older copy, and those that the destination has deleted are missing only if it should retain them', {
   timeout: 400_000,
 }, async () => {
   const { a, b } = stage;
@@ -23,6 +23,8 @@ it.concurrent('messages that a reset has left out are missing, and those that th
   const topic = await stage.topic('emptied', 1, namespace);
   const replicator = await stage.replicate(topic, FORTH);
   const verified = (code: number, text: string) => ({ code, output: expect.stringContaining(text) });
+  // An older copy proves that the destination has not deleted the later ones.
+  await write(a, topic, { count: 1, seed: 0 });
   await settle(stage, topic, replicator);
   expect(await replicator.call('pause', topic)).toMatchObject({ code: 0 });
   await replicator.until(
@@ -36,10 +38,10 @@ it.concurrent('messages that a reset has left out are missing, and those that th
   expect(await replicator.call('resume', topic)).toMatchObject({ code: 0 });
   await write(a, topic, { count: 20, seed: 2 });
   await settle(stage, topic, replicator);
-  const missing = '70 messages compared: 50 messages missing';
+  const missing = '71 messages compared: 50 messages missing';
   expect(await replicator.call('verify', topic)).toEqual(verified(1, `different: ${missing}\n`));
   expect(await replicator.call('verify', topic, '--repair')).toEqual(
-    verified(0, 'now equal: 70 messages compared: 50 messages were missing, 50 messages sent again\n'),
+    verified(0, 'now equal: 71 messages compared: 50 messages were missing, 50 messages sent again\n'),
   );
 
   // Without a subscription, the broker deletes a ledger after it has loaded the topic again.
@@ -53,11 +55,11 @@ it.concurrent('messages that a reset has left out are missing, and those that th
     ({ output } = await replicator.call('verify', topic));
     return !output.includes('equal: ');
   });
-  expect(output).toContain('not compared: 20 messages that b does not have, and may have deleted');
+  expect(output).toContain('not compared: 71 messages that b does not have, and may have deleted');
   expectOk(
     await b.admin.setNamespacePolicy(namespace, 'retention', { retentionTimeInMinutes: -1, retentionSizeInMB: -1 }),
   );
-  expect(await replicator.call('verify', topic)).toEqual(verified(1, '70 messages compared: 70 messages missing'));
+  expect(await replicator.call('verify', topic)).toEqual(verified(1, '71 messages compared: 71 messages missing'));
 });
 
 it.concurrent('verify goes on when the source prunes its sealed segments meanwhile', { timeout: 400_000 }, async ({
