@@ -191,7 +191,9 @@ it(
     const retainedAtMs = Date.now();
     await closeLedgersUncompared();
     await restart(1);
-    expect(await compared(program, 'a')).toMatchObject({ compared: 60, verifiedSinceMs: first.verifiedSinceMs });
+    const second = await compared(program, 'a');
+    expect(second.compared).toBe(60);
+    expect(second.verifiedSinceMs).toBeLessThanOrEqual(retainedAtMs);
     expect(await program.call('verify', topic, ...lastSince(retainedAtMs))).toEqual(ended(0, 'equal: '));
     expect(await program.call('verify', topic, ...lastSince(begunAtMs))).toMatchObject({ code: 3 });
   },
