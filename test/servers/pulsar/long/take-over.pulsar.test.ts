@@ -99,6 +99,9 @@ it('a history whose copies are deleted is not delivered again, and a failover is
   expect((await successor.read({ count: 10 })).count).toBe(10);
   expect((await successor.read({ quietMs: QUIET_MS })).count).toBe(0);
   await successor.close();
-  expect((await replicator.call('verify', topic)).output).toContain('140 messages compared: 100 messages missing');
+  expect(await replicator.call('verify', topic, '--repair')).toEqual({
+    code: 3,
+    output: expect.stringContaining('100 messages are in doubt, and the repair has sent none of them'),
+  });
   expect((await statistics(b)).storageSize).toBe(0);
 }, 600_000);
