@@ -50,8 +50,8 @@ const CHANGES = [
   {
     what: 'entries that the source has deleted count as verified',
     file: 'runtime/audit/round.ts',
-    from: 'hasGap || ',
-    to: '',
+    from: 'hasUncompared || isUnknown ? nowMs',
+    to: 'inDoubt.length > 0 ? nowMs',
   },
   {
     what: 'a process overwrites the progress of its successor',
@@ -146,8 +146,8 @@ const CHANGES = [
   {
     what: 'messages that the source has deleted unread are not reported',
     file: 'runtime/audit/round.ts',
-    from: 'deletedIn === undefined ? before.unverified',
-    to: 'true ? before.unverified',
+    from: 'nextUnverified(before.unverified, unverified)',
+    to: 'before.unverified',
     test: 'pulsar/classic/verify/audit-unverified.slow.test.ts',
   },
   {
