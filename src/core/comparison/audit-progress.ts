@@ -57,12 +57,14 @@ export interface FoundDifferences extends DifferenceCounts {
   readonly example: string;
 }
 
-/** The source has deleted messages before their comparison. Their number is unknown. */
+/** A cluster has deleted messages before their comparison. Their number is unknown. */
 export interface Unverified {
   /** When the latest case was found, in milliseconds since the epoch. */
   readonly atMs: number;
   /** That case, in words. */
   readonly cause: string;
+  /** True if the audit keeps no messages and has run on time. Without a retention, that happens at most changes of a ledger. */
+  readonly isRoutine?: boolean | undefined;
 }
 
 export interface AuditProgress {
@@ -73,6 +75,11 @@ export interface AuditProgress {
   /** Every message that the source stored between these two times was compared. */
   readonly sinceMs: number;
   readonly upToMs: number;
+  /**
+   * Since this time, no comparison has found a sign of a message that it could not compare, or a difference other than an open or
+   * a filled gap. Absent in the progress of earlier releases.
+   */
+  readonly soundSinceMs?: number | undefined;
   /** Numbers of messages, since the audit was first switched on. */
   readonly compared: number;
   readonly notCompared: number;
@@ -88,6 +95,16 @@ export interface AuditProgress {
   readonly confirmedAfter?: ReadonlyMap<number, SegmentPlace> | undefined;
   /** Also in that case, by partition: an entry that the source had stored, and that is not compared yet. */
   readonly waiting?: ReadonlyMap<number, SourcePosition> | undefined;
+}
+
+/** The audit has found the copies of the messages that the source has stored between these times. */
+export interface AuditedPeriod {
+  readonly sinceMs: number;
+  readonly upToMs: number;
+}
+
+export function auditedPeriod({ sinceMs, soundSinceMs, upToMs, differences }: AuditProgress): AuditedPeriod {
+  return { sinceMs: soundSinceMs ?? Math.max(sinceMs, differences?.atMs ?? 0), upToMs };
 }
 
 export function markOf(segment: Segment): SegmentMark {
@@ -137,10 +154,11 @@ export const { format: formatAuditProgress, parse: parseAuditProgress } = versio
         ([first, last]) => ({ first, last }),
       ),
     ),
+    soundSinceMs: optional(integer),
     traces: optional(record({ source: trace, destination: trace })),
     confirmedAfter: optional(map(integer, place)),
     waiting: optional(map(integer, entry)),
-    unverified: optional(record<Unverified>({ atMs: integer, cause: text })),
+    unverified: optional(record<Unverified>({ atMs: integer, cause: text, isRoutine: optional(flag) })),
     gaps: optional(list(gap)),
     duplicates: optional(integer),
     differences: optional(

@@ -5,7 +5,7 @@ import { type CursorRecord, FirstNewSegment, resetChanges } from '../../../src/c
 
 const LAYOUT = createLayout({ segments: 20, nowMs: 1_000 });
 
-function recordWith(id: number | undefined) {
+function recordWith(id: number | undefined): CursorRecord {
   const record = { session: 1, drained: false, skipped: [], checkpoints: new Map() };
   return { ...record, ...(id !== undefined && { firstNewSegmentId: id }) };
 }

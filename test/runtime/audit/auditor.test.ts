@@ -2,14 +2,23 @@
 import type { SupervisedCluster, SupervisorOptions } from 'isthmus';
 import { describe, expect, it } from 'vitest';
 import { formatAuditProgress, parseAuditProgress } from '../../../src/core/comparison/index.js';
-import { deferred, orAborted } from '../../../src/platform/index.js';
+import { deferred, orAborted, sharedAbortController } from '../../../src/platform/index.js';
 import type { AuditPorts } from '../../../src/ports/index.js';
 import { Auditor, clearDifferences } from '../../../src/runtime/audit/index.js';
+import { loadAudited } from '../../../src/runtime/audit/period.js';
 import { codecs } from '../../support/codecs.js';
 import { supervise, TestCluster } from '../supervisor/stage.js';
 import { Stage, type Stored } from './stage.js';
 
 const MINUTE = 60_000;
+
+/** Replicates new messages, and lets the source delete all but the last one. Returns the time of that. */
+async function deleteUncompared(stage: Stage): Promise<number> {
+  stage.writeMany(5);
+  await stage.advance();
+  stage.trim(stage.a, 0, stage.a.entries(0).length - 1);
+  return stage.clock.now();
+}
 
 describe('the auditor', () => {
   /** Starts a replicator and an auditor, and waits until the audit has begun. */
@@ -144,10 +153,31 @@ describe('the auditor', () => {
       expect(auditor.state()).toMatchObject({ compared: 3, notCompared: name === 'b' ? 2 : 0 });
       expect(auditor.state().verifiedSinceMs).toBeGreaterThan(deletedAtMs);
       expect(auditor.state().difference).toBeUndefined();
+      if (name === 'b') expect(auditor.state().unverified).toContain('The retention on b is too short');
     },
   );
 
-  it('deletions before the comparison are one report while they go on, which ends an hour after the last one', async () => {
+  it.each([
+    ['has compared them', 'equal', () => undefined],
+    ['has found one missing', 'cannotTell', (stage: Stage) => stage.remove(stage.copies()[1] as Stored)],
+    ['had stopped before', 'cannotTell', (_: Stage, auditor: Auditor) => auditor.stop()],
+  ])(
+    'if both clusters have deleted the messages of a period and the audit %s, verify says %s',
+    async (_, result, act) => {
+      const { stage, auditor } = await audited();
+      const { clock } = stage;
+      const sinceMs = clock.now();
+      stage.writeMany(5);
+      await stage.advance();
+      act(stage, auditor);
+      await stage.advance(MINUTE);
+      for (const topic of [stage.a, stage.b]) stage.trim(topic, 0);
+      const load = () => loadAudited(stage.ports(), { clock, signal: sharedAbortController().signal });
+      expect(await stage.verify({}, { sinceMs, loadAudited: load })).toMatchObject({ result, compared: 0 });
+    },
+  );
+
+  it('deletions between timely comparisons are reported for five minutes of an hour, and each moves the verified time', async () => {
     const { stage, auditor } = await audited();
     stage.writeMany(1);
     await stage.advance(MINUTE);
@@ -155,17 +185,29 @@ describe('the auditor', () => {
     stage.writeMany(1);
     await stage.advance(MINUTE - 1_000);
     expect(auditor.state().unverified).toBeUndefined();
-    for (let deletions = 0; deletions < 2; deletions++) {
-      await stage.advance(2_000);
-      stage.writeMany(5);
-      await stage.advance();
-      stage.trim(stage.a, 0, stage.a.entries(0).length - 1);
-      await stage.advance(40 * MINUTE - 5_000);
-      expect(auditor.state().unverified).toMatch(/^a has deleted messages .* retention on a/);
+    await stage.advance(2_000);
+    const reportedAt: number[] = [];
+    for (let minute = 0; minute < 70; minute += 2) {
+      const deletedAtMs = await deleteUncompared(stage);
+      await stage.advance(2 * MINUTE - 3_000);
+      expect(auditor.state().verifiedSinceMs).toBeGreaterThan(deletedAtMs);
+      if (auditor.state().unverified?.match(/^a has deleted messages .* retention on a/)) reportedAt.push(minute);
     }
-    stage.writeMany(5);
-    await stage.advance(21 * MINUTE);
-    expect(auditor.state().unverified).toBeUndefined();
+    expect(reportedAt).toEqual([0, 2, 60, 62]);
+  });
+
+  it('deletions while the audit was down are reported for an hour', async () => {
+    const { stage, auditor, start } = await audited();
+    stage.writeMany(1);
+    await stage.advance(MINUTE);
+    auditor.stop();
+    await deleteUncompared(stage);
+    await stage.advance(10 * MINUTE);
+    const next = start();
+    await stage.advance(59 * MINUTE);
+    expect(next.state().unverified).toContain('a has deleted messages');
+    await stage.advance(3 * MINUTE);
+    expect(next.state().unverified).toBeUndefined();
   });
 
   it('the audit begins anew on a destination that was deleted and created again', async () => {

@@ -12,7 +12,7 @@ import type { StateTopic } from '../state/index.js';
 import { required, schemaTranslator, segmentTopic, storeOf } from '../topic/index.js';
 import { namesOf } from './names.js';
 import { readPaceOf, segmentStatistics } from './read-paces.js';
-import { closedBefore, lastOldEntry } from './start-search.js';
+import { closedBefore, lastOldEntry, oldestLedgerMs } from './start-search.js';
 
 /** Safety margin below the broker's maximum message size. Brokers may never store an entry that is just below the maximum. */
 const RESERVE_BYTES = 1_024;
@@ -82,6 +82,8 @@ export function auditedTopic(cluster: AuditedCluster, options: AuditOptions): Au
   const topic = plainName(given);
   const { client } = cluster;
   let retentionMs: Promise<number> | undefined;
+  const beforeOldest = (segment: Segment) =>
+    deletedUpTo({ client, topic: segmentTopic(topic, segment), readerName: name });
   const placeOf = async (segment: Segment) => ({
     ...{ client, segmentId: segment.segmentId, topic: segmentTopic(topic, segment), readerName: name },
     ...{ clock: systemClock, ...NO_REPORTS, pace: await readPaceOf(cluster.admin, given, segment, name) },
@@ -97,9 +99,13 @@ export function auditedTopic(cluster: AuditedCluster, options: AuditOptions): Au
       const isKept =
         (isClassic(given) || !isLegacy(segment)) &&
         Math.max(0, timeOfDay(systemClock) - segment.createdAtMs) < (await retentionMs);
-      return isKept
-        ? undefined
-        : deletedUpTo({ client: cluster.client, topic: segmentTopic(topic, segment), readerName: name });
+      return isKept ? undefined : beforeOldest(segment);
+    },
+    async deletedPart(segment) {
+      const upTo = await beforeOldest(segment);
+      if (!isLegacy(segment)) return { upTo, beforeMs: undefined };
+      const createdAtMs = isClassic(given) ? segment.createdAtMs : 0;
+      return { upTo, beforeMs: await oldestLedgerMs(cluster.admin, segmentTopic(topic, segment), createdAtMs) };
     },
     async storedBytes() {
       const sizeIn = (statistics: unknown) => Number(objectOf(statistics).storageSize);
