@@ -231,7 +231,7 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
     ';',
   ),
   tested('unreadable policies stop replication', 'policies', 'read.findings.length > 0 && known', 'false'),
-  tested('the time to live of a policy is ignored', 'topic', 'messageTtlMs.get(from) ?? 0', '0'),
+  tested('the setting messageTtlSeconds is ignored', 'topic', 'messageTtlSeconds * 1_000', '0'),
   tested('a deleted topic is closed at once', 'topics', 'keepDeletedMs === 0', 'true'),
   tested('a topic that came back is removed all the same', 'topics', 'this.removals.get(key)?.();', ''),
   tested(

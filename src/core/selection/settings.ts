@@ -65,6 +65,14 @@ export function replicates(selection: Selection, cluster: string): boolean {
   return entriesOn(selection, cluster).length > 0;
 }
 
+/** True if a topic of a namespace is replicated from or to a cluster, or will be when it is created. */
+export function replicatesIn(selection: Selection, namespace: string, cluster: string): boolean {
+  return [...selection.topics.keys()].some((entry) => {
+    const topic = `${namespace}/${entry.slice(entry.lastIndexOf('/') + 1)}`;
+    return matches(entry, topic) && settingsFor(selection, topic).directions.flat().includes(cluster);
+  });
+}
+
 /** The directions derived from namespace policies: each cluster replicates to those in its own `replication_clusters`. */
 function directionsByPolicy({ policies }: Selection, namespace: string): readonly Direction[] {
   return [...policies].flatMap(([from, namespaces]) => {
@@ -80,11 +88,14 @@ export function followsPolicies({ topics, defaults }: Selection): boolean {
   );
 }
 
-/** The message TTL for replication from this cluster, in seconds; 0 without a limit. Older messages are not replicated. */
-export function messageTtlSeconds(selection: Selection, topic: string, from: string): number {
-  const policies = selection.policies.get(from)?.get(namespaceOf(topic));
-  const ofSource = policies?.topicTtlSeconds?.[topic] ?? policies?.messageTtlSeconds;
-  return settingsFor(selection, topic).messageTtlSeconds ?? ofSource ?? 0;
+/** Messages that are older than this number of seconds are not replicated; 0 without a limit. */
+export function messageTtlSeconds(selection: Selection, topic: string): number {
+  return settingsFor(selection, topic).messageTtlSeconds ?? 0;
+}
+
+/** True if isthmus creates a missing topic, and gives it the subscriptions, properties and policies of its source. */
+export function createsWithAttributes({ createTopics, copyAttributes = true }: TopicSettings): boolean {
+  return createTopics && copyAttributes;
 }
 
 /** The topics that the selection names without a pattern, and that are replicated. */

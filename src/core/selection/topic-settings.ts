@@ -16,12 +16,12 @@ export type Direction = readonly [from: string, to: string];
 export interface TopicSettings {
   /** The (source, destination) cluster pairs of the topic. If empty, the topic is not replicated. */
   readonly directions: readonly Direction[];
-  /** Where replication begins if the topic was never replicated before. */
-  readonly startAt: 'earliest' | 'latest';
+  /** Where replication begins if the topic was never replicated before. Undefined means `earliest`, but a topic that Pulsar has migrated then waits. */
+  readonly startAt: 'earliest' | 'latest' | undefined;
   /** If true, the topic is created where it is missing on a destination cluster. If false, replication waits for it. */
   readonly createTopics: boolean;
-  /** If true, topics that isthmus creates get the subscriptions, properties and policies that they have on the source. */
-  readonly copyAttributes: boolean;
+  /** Unless it is false, topics that isthmus creates get the subscriptions, properties and policies that they have on the source. */
+  readonly copyAttributes: boolean | undefined;
   /**
    * If true, the layouts of all clusters are made equal. If false, they stay different, and every batch whose messages belong to
    * several remote segments has to be divided.
@@ -34,7 +34,7 @@ export interface TopicSettings {
   /** If true, the parts of a divided batch are compressed like the batch. If false, they are sent uncompressed. */
   readonly compressParts: boolean;
   readonly unkeyedBatches: 'inspect' | 'trust';
-  /** Messages older than this are not replicated. 0: no limit. Undefined: the TTL of the source cluster applies. */
+  /** Messages older than this are not replicated. With 0 or undefined, there is no limit. */
   readonly messageTtlSeconds: number | undefined;
   /** The rate limit for each direction of the topic. Unlimited if not set. */
   readonly rate: Rate;
@@ -82,9 +82,10 @@ export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]-?: Setting
   },
   startAt: {
     values: { kind: 'choice', choices: ['earliest', 'latest'] },
-    usual: 'earliest',
+    usual: undefined,
     about:
       'Where a topic starts that was never replicated: `earliest`, or `latest` for messages sent after both clusters were first reached',
+    words: { absent: '`earliest`, but a topic that Pulsar has migrated waits for a value', example: 'latest' },
   },
   createTopics: {
     values: FLAG,
@@ -93,8 +94,10 @@ export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]-?: Setting
   },
   copyAttributes: {
     values: FLAG,
-    usual: false,
-    about: 'Give a created topic the subscriptions, properties and policies that it has on the source',
+    usual: undefined,
+    about:
+      'Give a created topic the subscriptions, properties and policies that it has on the source. If `false`, brokers delete its messages until it has a subscription or a retention',
+    words: { absent: '`true`', example: 'false' },
   },
   convergeLayouts: {
     values: FLAG,
@@ -129,7 +132,7 @@ export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]-?: Setting
     values: { kind: 'seconds', least: 0 },
     usual: undefined,
     about: 'Older messages are not replicated. With 0, all are',
-    words: { absent: 'the time to live on the source', example: '1h' },
+    words: { absent: 'no limit', example: '1h' },
   },
   subscriptions: {
     values: { kind: 'subscriptions' },

@@ -46,6 +46,6 @@ export { checkPosition, copyPosition, LAST_ID } from './position.js';
 /** @internal */
 export { isRepaired, repairedCopy, repairedPosition } from './repaired.js';
 /** @internal */
-export { fieldsToRemove, isRemoved } from './restamp.js';
+export { fieldsToRemove, isRemoved, withProducerName } from './restamp.js';
 /** @internal */
 export { copiedUuid, writeStamp } from './stamp.js';

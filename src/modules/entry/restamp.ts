@@ -6,9 +6,9 @@
 import { checkObject } from '../errors.js';
 import { checkEntry } from './checks.js';
 import { crc32c, shiftCrc, wordAt } from './crc32c.js';
-import type { Entry } from './entry.js';
+import { type Entry, parseEntry } from './entry.js';
 import { Outer } from './fields.js';
-import { beginHead, CHECKSUM_BLOCK, type EntryBuffers, endHead, writeChecksum } from './frame.js';
+import { beginHead, CHECKSUM_BLOCK, type EntryBuffers, endHead, joinBuffers, writeChecksum } from './frame.js';
 import { isPositionProperty } from './keyvalue.js';
 import type { EntryMetadata } from './metadata.js';
 import { type RestampOptions, writeStamp } from './stamp.js';
@@ -40,6 +40,16 @@ export function withFields(entry: Entry, remove: number, added: Uint8Array): Ent
   return endCopy(entry, unchanged);
 }
 
+/** Replaces the producer name of a copy, without reading its payload. `head` must have all the metadata. @internal */
+export function withProducerName(copy: EntryBuffers, nameOf: (metadata: EntryMetadata) => string): EntryBuffers {
+  const entry = parseEntry(copy.head);
+  const payload = entry.payload.length === 0 ? copy.payload : joinBuffers({ ...copy, head: entry.payload });
+  const writer = beginHead(entry.checksum !== undefined);
+  const unchanged = copyFields(writer, entry, 1 << Outer.producerName);
+  writer.text(Outer.producerName, nameOf(entry.metadata));
+  return endCopy(entry, unchanged, payload);
+}
+
 /** Copies the fields that are not in the mask `remove`. Returns the number of bytes before the first field that it leaves out. */
 function copyFields(writer: WireWriter, entry: Entry, remove: number): number {
   const { bytes, metadataStart, metadataEnd } = entry;
@@ -58,8 +68,8 @@ function copyFields(writer: WireWriter, entry: Entry, remove: number): number {
 }
 
 /** The metadata of the entry and that of its copy begin with `unchanged` equal bytes, which are read only once. */
-function endCopy(entry: Entry, unchanged: number): EntryBuffers {
-  const { bytes, metadataStart, metadataEnd, checksum, payload } = entry;
+function endCopy(entry: Entry, unchanged: number, payload = entry.payload): EntryBuffers {
+  const { bytes, metadataStart, metadataEnd, checksum } = entry;
   const head = endHead(checksum !== undefined);
   if (checksum === undefined) return { head, payload };
   const sizeStart = metadataStart - 4;

@@ -7,6 +7,7 @@ import { SharedLimit } from '../shared-limit.js';
 import { SubscriptionFollower, SubscriptionRoster } from '../subscriptions/index.js';
 import { type Context, reportFailure } from './context.js';
 import { type AuditPlan, SupervisedAudit } from './direction-audit.js';
+import { Refused } from './obstacles.js';
 import { type Instance, Restarter } from './restarter.js';
 import type { DirectionControl, DirectionPlace, Obstacle } from './types.js';
 
@@ -197,6 +198,10 @@ export class Direction implements DirectionControl {
     if (plan === undefined) return undefined;
     const codecs = await context.codecs();
     await orAborted(Promise.all([this.released, this.owner.repaired()]), signal);
+    if (plan.options.startAt === undefined && plan.source.checkStart !== undefined) {
+      const faults = await orAborted(plan.source.checkStart(place.to), signal);
+      if (faults.length > 0) throw new Refused(faults);
+    }
     const connection = await this.connect(plan);
     this.joined = connection;
     let running: Running | undefined;

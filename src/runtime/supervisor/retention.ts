@@ -1,6 +1,5 @@
 /**
  * Makes a source keep the messages of a topic before replication can start, because the destination lacks the topic or is down.
- * This is not done for a topic that only a pattern selects: it may never come to the destination, and would fill the disk.
  */
 import type { TopicSettings } from '../../core/selection/index.js';
 import { ConcurrencyLimit, sleepOrAbort } from '../../platform/index.js';
@@ -16,17 +15,17 @@ const MISSING_MS = 5_000;
 /** The interval between calls after that, in milliseconds. The subscription may expire, or the topic may be created again. */
 const RENEW_MS = 60_000;
 /**
- * The replicator gets this time to subscribe first, in milliseconds. For a named topic, that usually saves the call. With
+ * The replicator gets this time to subscribe first, in milliseconds. That usually saves the call. With
  * `startAt: 'latest'`, only the replicator knows whether a missing subscription is a new one, or has to continue at a stored cursor.
  */
 const DELAY_MS = 5_000;
 
 export interface RetentionOwner {
-  isNamed(topic: string): boolean;
+  /** True if the replicator will hardly be the first to subscribe, because a new topic is not on the destination yet. */
+  isUrgent(place: DirectionPlace): boolean;
   /** The clusters that have passed their checks. */
   readonly ready: ReadonlyMap<string, SupervisedCluster>;
-  /** Undefined if the messages of the topic are not to be kept. */
-  settingsOf(topic: string): Pick<TopicSettings, 'directions' | 'startAt'> | undefined;
+  settingsOf(topic: string): Pick<TopicSettings, 'directions' | 'startAt'>;
   /** True if the direction has a replicator that has found the segments of the source. It has subscribed by then. */
   isReplicating(place: DirectionPlace): boolean;
   /** True while a reset may be deleting the subscription, to create it at another position. */
@@ -60,7 +59,7 @@ export class Retention {
   keep(topic: string, from: string): void {
     const cluster = this.owner.ready.get(from);
     if (cluster?.retain === undefined || this.context.stopping.aborted) return;
-    for (const [source, to] of this.owner.settingsOf(topic)?.directions ?? []) {
+    for (const [source, to] of this.owner.settingsOf(topic).directions) {
       const place = { topic, from, to };
       const key = JSON.stringify(place);
       if (source !== from || this.keepers.has(key)) continue;
@@ -76,7 +75,7 @@ export class Retention {
   /** Call this when the settings have changed. */
   refresh(): void {
     const isWanted = ({ topic, from, to }: DirectionPlace) =>
-      this.owner.settingsOf(topic)?.directions.some(([a, b]) => a === from && b === to);
+      this.owner.settingsOf(topic).directions.some(([a, b]) => a === from && b === to);
     void this.end((place) => !isWanted(place));
   }
 
@@ -93,7 +92,7 @@ export class Retention {
   private async run(cluster: SupervisedCluster, place: DirectionPlace, step: Step, signal: AbortSignal): Promise<void> {
     const { owner } = this;
     const { clock } = this.context;
-    const startAt = () => owner.settingsOf(place.topic)?.startAt ?? 'earliest';
+    const startAt = () => owner.settingsOf(place.topic).startAt;
     const isNeeded = () => !signal.aborted && !owner.isReplicating(place);
     let exists: boolean | undefined;
     const retain = async () => {
@@ -101,7 +100,7 @@ export class Retention {
       exists = await this.calls.run(async () => isDue() && cluster.retain?.(place.topic, place.to, startAt()));
       return [];
     };
-    if (startAt() === 'latest' || owner.isNamed(place.topic)) await sleepOrAbort(clock, DELAY_MS, signal);
+    if (startAt() === 'latest' || !owner.isUrgent(place)) await sleepOrAbort(clock, DELAY_MS, signal);
     while (isNeeded() && (await step.repeat(retain, signal))) {
       await sleepOrAbort(clock, exists ? RENEW_MS : MISSING_MS, signal);
     }

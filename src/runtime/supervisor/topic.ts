@@ -19,13 +19,8 @@ import { type Instance, Restarter } from './restarter.js';
 import { type ScalingPlan, TopicScaling } from './scaling.js';
 import type { Obstacle, SupervisedTopicStatus, TopicControl } from './types.js';
 
-/** The settings of a topic. `messageTtlMs` has the message TTL of each source cluster. */
-export type ResolvedSettings = TopicSettings & { readonly messageTtlMs: ReadonlyMap<string, number> };
-
 export interface TopicOwner {
   leadership(cluster: string): Leadership | undefined;
-  /** True if a cluster lacks the topic, and the others keep no messages for it meanwhile. */
-  keepsNothingFor(cluster: string): boolean;
 }
 
 /** A topic that is replicated or moved, as the supervisor and its health monitor use it. */
@@ -57,7 +52,7 @@ export class ReplicatedTopic implements TopicControl {
   constructor(
     private readonly context: Context,
     readonly name: string,
-    private settings: ResolvedSettings,
+    private settings: TopicSettings,
     private readonly owner: TopicOwner,
   ) {}
 
@@ -99,7 +94,7 @@ export class ReplicatedTopic implements TopicControl {
   }
 
   /** Sets the settings and the clusters that have the topic. It costs nothing if the arguments are the same objects. */
-  assign(settings: ResolvedSettings, clusters: readonly string[], only: TopicSettings['directions'] | undefined): void {
+  assign(settings: TopicSettings, clusters: readonly string[], only: TopicSettings['directions'] | undefined): void {
     if (settings === this.settings && clusters === this.assigned && only === this.only) return;
     [this.settings, this.assigned, this.only] = [settings, clusters, only];
     for (const name of [...this.members.keys()]) if (!clusters.includes(name)) this.remove(name);
@@ -181,9 +176,16 @@ export class ReplicatedTopic implements TopicControl {
     const member = this.members.get(from);
     const [source, destination] = [member?.ports, this.members.get(to)?.ports];
     if (!source || !destination || !(source.source || source.connect)) return undefined;
-    const { startAt, compressParts: keepCodec, unkeyedBatches, rate, subscriptions, messageTtlMs } = this.settings;
+    const {
+      startAt,
+      compressParts: keepCodec,
+      unkeyedBatches,
+      rate,
+      subscriptions,
+      messageTtlSeconds = 0,
+    } = this.settings;
     const runsHere = member?.cluster.sharesSegments === true || this.owner.leadership(from) !== undefined;
-    const options = { startAt, keepCodec, unkeyedBatches, ttlMs: messageTtlMs.get(from) ?? 0 };
+    const options = { ...(startAt && { startAt }), keepCodec, unkeyedBatches, ttlMs: messageTtlSeconds * 1_000 };
     const audit = auditOf(this.settings, options.ttlMs, () => this.owner.leadership(from)?.holds() === true);
     return { source, destination, runsHere, rate, subscriptions, active: this.settings.active, options, audit };
   }
@@ -297,9 +299,6 @@ export class ReplicatedTopic implements TopicControl {
         ...(failure === undefined ? {} : { failure }),
       };
     });
-    const notKept = this.settings.directions.flatMap(([from, to]) =>
-      this.members.has(from) && !this.members.has(to) && this.owner.keepsNothingFor(to) ? { from, to } : [],
-    );
     const missing = missingDirections(this.settings.directions);
     const found = directions.flatMap(({ roster }) => roster.names);
     const listed = listedSubscriptions(this.settings.subscriptions, found);
@@ -312,7 +311,6 @@ export class ReplicatedTopic implements TopicControl {
     const unsynced = listed.filter((name) => runsAll && !subscriptions.some((one) => one.subscription === name));
     return {
       topic: this.name,
-      ...(notKept.length > 0 && { notKept }),
       ...(missing.length > 0 && { missingDirections: missing }),
       clusters,
       directions: directions.flatMap(({ place, replicator }) =>

@@ -1,6 +1,12 @@
 /** Keeps the set of replicated topics: adds those that the clusters have, creates missing ones, and forgets those that are gone. */
-import { placeText } from '../../core/health/index.js';
-import { isPattern, messageTtlSeconds, namedTopics, type Selection, settingsFor } from '../../core/selection/index.js';
+import { MISSING_TOPIC_REMEDY, placeText } from '../../core/health/index.js';
+import {
+  createsWithAttributes,
+  isPattern,
+  namedTopics,
+  type Selection,
+  settingsFor,
+} from '../../core/selection/index.js';
 import { after, getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
@@ -11,7 +17,7 @@ import { Retention } from './retention.js';
 import { TopicSearch } from './search.js';
 import { SleepReport } from './sleep/report.js';
 import { TopicTable } from './sleep/table.js';
-import { ReplicatedTopic, type ResolvedSettings, type RunningTopic } from './topic.js';
+import { ReplicatedTopic, type RunningTopic } from './topic.js';
 import { TopicCreation } from './topic-creation.js';
 import type { Obstacle } from './types.js';
 
@@ -43,20 +49,17 @@ export class Topics {
       ready: this.ready,
       byName: this.byName,
       leads: (cluster) => leadership(cluster) !== undefined,
-      settingsOf: (topic) => this.settingsOf(topic),
-      create: (topic, settings) =>
-        new ReplicatedTopic(context, topic, settings, {
-          leadership,
-          keepsNothingFor: (to) => this.keepsNothingFor(topic, to),
-        }),
+      settingsOf: (topic) => settingsFor(this.current, topic),
+      create: (topic, settings) => new ReplicatedTopic(context, topic, settings, { leadership }),
       onGone: (topic, stopped) => void this.forget(topic, stopped),
     });
     this.table.select(current);
-    if (this.table.sleeps) this.sleeping = new SleepReport(this.table, (topic, to) => this.keepsNothingFor(topic, to));
+    if (this.table.sleeps) this.sleeping = new SleepReport(this.table);
     this.retention = new Retention(context, {
       ready: this.ready,
-      isNamed: (topic) => this.isNamed(topic),
-      settingsOf: (topic) => (this.isKept(topic) ? settingsFor(this.current, topic) : undefined),
+      isUrgent: ({ topic, to }) =>
+        !this.isNamed(topic) && (this.isCreated(topic) || this.searches.get(to)?.lacks(topic) === true),
+      settingsOf: (topic) => settingsFor(this.current, topic),
       isReplicating: ({ topic, from, to }) =>
         this.table.isCaredFor(topic, from, to) ||
         Boolean(this.byName.get(topic)?.direction(from, to)?.replicator?.status().segments.length),
@@ -71,7 +74,7 @@ export class Topics {
         return createTopics ? directions : [];
       },
       isNamed: (topic) => this.isNamed(topic),
-      copiesAttributes: (topic) => settingsFor(this.current, topic).copyAttributes,
+      copiesAttributes: (topic) => createsWithAttributes(settingsFor(this.current, topic)),
       onFound: (topic, cluster) => {
         // The creator remembers a topic that was deleted later, so trust the list of the cluster if there is one.
         if (!this.searches.get(cluster)?.lacks(topic)) this.add(topic, cluster);
@@ -154,10 +157,6 @@ export class Topics {
     if (settingsFor(this.current, name).directions.flat().includes(clusterName)) this.table.add(name, clusterName);
   }
 
-  private keepsNothingFor(topic: string, to: string): boolean {
-    return !this.isKept(topic) && this.searches.get(to)?.lacks(topic) === true;
-  }
-
   /** Adds the clusters that cannot list their topics to a topic that another cluster has listed. */
   private assume(name: string): void {
     if (this.isNamed(name) || this.isCreated(name) || !this.isListed(name)) return;
@@ -189,20 +188,6 @@ export class Topics {
     return settingsFor(this.current, topic).createTopics;
   }
 
-  /** True if the sources keep the messages of a topic even while a destination lacks it. */
-  private isKept(topic: string): boolean {
-    return this.isNamed(topic) || this.isCreated(topic);
-  }
-
-  private settingsOf(topic: string): ResolvedSettings {
-    const { current } = this;
-    const ttls = Array.from(
-      current.clusters.keys(),
-      (name) => [name, messageTtlSeconds(current, topic, name) * 1_000] as const,
-    );
-    return { ...settingsFor(current, topic), messageTtlMs: new Map(ttls) };
-  }
-
   obstacles(): readonly Obstacle[] {
     const incomplete = this.sleeping?.incomplete().map(({ topic }) => topic) ?? [];
     const names = new Set([...namedTopics(this.current), ...this.byName.keys(), ...incomplete]);
@@ -229,9 +214,7 @@ export class Topics {
       if (search === undefined || this.table.has(name, cluster) || search.isChecking(name)) return [];
       if ((isNamed || createTopics) && !search.lacks(name)) return [];
       const place = { cluster, topic: name };
-      const remedy = createTopics
-        ? 'create it again, or delete it on the other clusters too'
-        : 'create it, or set createTopics to true';
+      const remedy = createTopics ? 'create it again, or delete it on the other clusters too' : MISSING_TOPIC_REMEDY;
       return {
         step: 'findTopic',
         place,

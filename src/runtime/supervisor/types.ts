@@ -195,8 +195,6 @@ export interface SupervisedTopicStatus {
   readonly uncovered?: readonly { readonly topic: string; readonly subscription?: string }[];
   /** The directions that are compared continuously. */
   readonly audits?: readonly DirectionAudit[];
-  /** The directions whose destination lacks the topic, and whose source keeps no messages for it. Absent if there are none. */
-  readonly notKept?: readonly { readonly from: string; readonly to: string }[];
   /** The directions that are needed for all connected clusters to get each other's messages. Absent if there are none. */
   readonly missingDirections?: readonly MissingDirection[];
 }

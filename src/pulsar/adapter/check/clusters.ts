@@ -25,6 +25,7 @@ import {
 } from '../connection/index.js';
 import { checkMoves } from '../move/index.js';
 import { auditRetentionFindings } from './audit-retention.js';
+import { changedDefaults } from './changed-defaults.js';
 import { checkClassicTopics } from './classic.js';
 import { each } from './each.js';
 import { leftovers } from './leftovers.js';
@@ -85,6 +86,7 @@ export async function checkClusters(
     await each(sound, (topic) => scalingFindings(found, topic)),
     await each(sound, (topic) => legacyFindings(found, topic)),
     await auditRetentionFindings(found, sound, moved.moves),
+    isListed ? await changedDefaults(found) : [],
     await creationRights(selection, usable, namespaces),
     await each(namespaces, (namespace) => checkNamespace(found, namespace)),
     await each(isEmpty ? [] : usable.values(), checkStatePolicies),

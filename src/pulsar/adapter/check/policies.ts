@@ -3,6 +3,7 @@
 import { placed, placeText } from '../../../core/health/index.js';
 import {
   allSettings,
+  createsWithAttributes,
   isPattern,
   matches,
   namespaceOf,
@@ -178,7 +179,7 @@ export async function checkStatePolicies(cluster: PulsarConnection): Promise<rea
   ];
 }
 
-/** Reports destination clusters on which the configured Pulsar role lacks permission to create topics. */
+/** Reports the clusters on which the configured Pulsar role may not create topics, or may not read the policies for them. */
 export async function creationRights(
   selection: Selection,
   clusters: ReadonlyMap<string, PulsarConnection>,
@@ -189,17 +190,24 @@ export async function creationRights(
     const isTarget = allSettings(selection).some(
       ({ createTopics, directions }) => createTopics && directions.some(([, to]) => to === name),
     );
-    if (!isTarget) continue;
+    const isRead = allSettings(selection).some(
+      (settings) => createsWithAttributes(settings) && settings.directions.some(([from]) => from === name),
+    );
+    if (!isTarget && !isRead) continue;
     for (const namespace of namespaces) {
       // Probe the permission to create topics by reading the namespace policies: both require a tenant admin.
       const policies = await admin.namespacePolicies(namespace);
       if (policies.type !== 'unauthorized') continue;
-      const [where, what] = [
-        `namespace ${namespace} on cluster ${name}`,
-        `this role must not create topics: ${policies.reason}`,
-      ];
       const place = { cluster: name, namespace };
-      findings.push({ severity: 'fault', code: 'namespaceUnreadable', place, where, what, remedy: CREATION_RIGHTS });
+      const found = { code: 'namespaceUnreadable', place, where: placeText(place) } as const;
+      if (isTarget) {
+        const what = `this role must not create topics: ${policies.reason}`;
+        findings.push({ ...found, severity: 'fault', what, remedy: CREATION_RIGHTS });
+      } else {
+        const what = `a missing topic is created only if this role may read the policies of its source: ${policies.reason}`;
+        const remedy = 'name a layoutToken of a tenant admin, or set copyAttributes to false';
+        findings.push({ ...found, severity: 'advice', what, remedy });
+      }
     }
   }
   return findings;

@@ -49,6 +49,8 @@ export interface ProducerPlace {
   readonly sendTimeoutMs: number;
   /** Returns the size of the largest allowed entry, in bytes. The argument is the broker's own limit. */
   maxEntryBytes(maxMessageBytes: number): number;
+  /** Changes a copy just before it is sent. The size limit applies to the copy as it was before. Default: no change. */
+  readonly rename?: ((copy: EntryBuffers) => EntryBuffers) | undefined;
   /** Called when the producer starts closing. The promise resolves once the producer name can be reused. */
   onClosing(closed: Promise<void>): void;
   /** Called once, at `close`, also if the broker has ended the producer before. */
@@ -247,8 +249,10 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
         this.watchSilence(this.link.inFlightBytes, this.lastAnswerMs);
       }
       if (this.demands.raise(traits)) this.onTrial = next;
-      const isMarker = dropped !== undefined && this.takesMarkers;
-      if (!this.link.send(sequenceId, messages, buffers, isMarker, traits.isChunk)) this.waitForRoom();
+      const isBarrier = dropped !== undefined;
+      const stored = isBarrier ? buffers : (this.place.rename?.(buffers) ?? buffers);
+      if (!this.link.send(sequenceId, messages, stored, isBarrier && this.takesMarkers, traits.isChunk))
+        this.waitForRoom();
     }
   }
 

@@ -72,3 +72,8 @@ export function checkSubscriptionNames(names: Readonly<Record<string, string>>):
     throw new IsthmusError('invalidArgument', `${name} ${show(value)}: not empty, and not one of pulsar.repl.*`);
   }
 }
+
+/** The temporary subscription that keeps the messages of a source until its subscription is created at the right position. */
+export function startMarkOf(subscription: string): string {
+  return `${subscription}.starting`;
+}

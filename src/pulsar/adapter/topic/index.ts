@@ -7,6 +7,7 @@ export {
   keeperOf,
   labelOf,
   type NamedDirection,
+  startMarkOf,
   storeOf,
   subscriptionsOf,
 } from './direction-names.js';

@@ -62,6 +62,8 @@ export interface TopicRequests {
    * segment is in that state and still active. Returns false if the segment already has the subscription `name`.
    */
   isSealedEmpty?(segmentId: number, name?: string): Promise<boolean>;
+  /** @internal False if the broker of a segment shows that it does not deduplicate. */
+  deduplicates?(segmentId: number): Promise<boolean>;
   /** Waits while a subscription is known to be idle on the Pulsar topics that store the segments, see `EntrySource.whileIdle`. */
   whileIdle?(name: string, segmentTopics: readonly string[], signal: AbortSignal): Promise<void>;
 }
@@ -144,6 +146,10 @@ type KindRequests = Omit<
 function classicRequests(admin: PulsarAdmin, topic: string): KindRequests {
   const partitions = async () => required(await admin.layout(topic), `the partitions of ${topic}`).active;
   return {
+    async deduplicates(segmentId) {
+      const partition = (await partitions()).find((one) => one.segmentId === segmentId);
+      return mayDeduplicate(await admin.persistentStats(partition?.legacyTopicName ?? topic));
+    },
     async ensureSubscription(name) {
       const known = required(await admin.subscriptions(topic), 'the statistics').get(name);
       if (known !== undefined && known.uncovered.length + known.unavailable.length === 0) return;
@@ -175,6 +181,8 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
     async ensureSubscription(name) {
       required(await restoreAndSubscribe(admin, topic, name), `subscription ${name}`);
     },
+    deduplicates: async (segmentId) =>
+      mayDeduplicate(await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf)),
     // The statistics of the topic do not list the consumers of single segments.
     async hasConsumers(name) {
       const layout = await admin.scalableLayout(topic);
@@ -206,6 +214,11 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
       return segment?.state === 'active' ? required(blockingSegment(segmentId), topic) : blocks();
     },
   };
+}
+
+/** The statistics show the policy and the default of the brokers together, and need no right to read either. */
+function mayDeduplicate(statistics: AdminResult<unknown>): boolean {
+  return objectOf(required(statistics, 'the statistics')).deduplicationStatus !== 'Disabled';
 }
 
 /** `topic` is a scalable topic, or the partition itself. */

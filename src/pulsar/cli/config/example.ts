@@ -36,7 +36,7 @@ function jobs([first, second]: readonly string[]): string {
 # Replication of the scalable (topic://) topics of Pulsar 5, in all directions.
 # isthmus switches off the merges of the brokers. With mergeColdSegments, it merges cold segments itself.
 #topics:
-#  public/default/orders: { createTopics: true, copyAttributes: true, mergeColdSegments: true }
+#  public/default/orders: { createTopics: true, mergeColdSegments: true }
 `;
 }
 

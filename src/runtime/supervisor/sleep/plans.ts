@@ -1,23 +1,22 @@
 /** Makes the plans of rows. Most topics have equal ones, which then cost memory once. */
 import { missingDirections } from '../../../core/routing/index.js';
+import type { TopicSettings } from '../../../core/selection/index.js';
 import { getOrCreate } from '../../../platform/index.js';
 import type { Context } from '../context.js';
-import type { ResolvedSettings } from '../topic.js';
 import type { Plan } from './row.js';
 import type { Shares } from './shares.js';
 
 export class Plans {
-  private readonly settings = new Map<string, ResolvedSettings>();
-  private readonly plans = new Map<ResolvedSettings, Map<string, Plan>>();
+  private readonly settings = new Map<string, TopicSettings>();
+  private readonly plans = new Map<TopicSettings, Map<string, Plan>>();
 
   constructor(
     private readonly context: Context,
     private readonly shares: Shares,
   ) {}
 
-  of(topic: string, given: ResolvedSettings, having: readonly string[]): Plan {
-    const keyOf = () => JSON.stringify([given, [...given.messageTtlMs]]);
-    const settings = this.plans.has(given) ? given : getOrCreate(this.settings, keyOf(), () => given);
+  of(topic: string, given: TopicSettings, having: readonly string[]): Plan {
+    const settings = this.plans.has(given) ? given : getOrCreate(this.settings, JSON.stringify(given), () => given);
     const { directions } = settings;
     const clusters = having.filter((name) => directions.some((pair) => pair.includes(name))).sort();
     const wanted = directions.filter(([from]) => clusters.includes(from) && !this.context.clusters.get(from)?.isRemote);

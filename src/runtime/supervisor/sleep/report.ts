@@ -14,10 +14,7 @@ const CHECK_MS = 30_000;
 const MAX_INCOMPLETE = 1_000;
 
 export class SleepReport {
-  constructor(
-    private readonly table: TopicTable,
-    private readonly keepsNothingFor: (topic: string, to: string) => boolean,
-  ) {}
+  constructor(private readonly table: TopicTable) {}
 
   /** Lists the sleeping topics of a page, and counts the others. */
   page(
@@ -102,13 +99,8 @@ export class SleepReport {
   private statusOf({ name: topic, plan }: Row): SupervisedTopicStatus {
     const status = { topic, isAsleep: true, clusters: [], directions: [], subscriptions: [] };
     if (!plan.isIncomplete) return status;
-    const notKept = plan.owned.flatMap(([from, to]) => (this.keepsNothingFor(topic, to) ? { from, to } : []));
     const missing = missingDirections(plan.settings.directions);
-    return {
-      ...status,
-      ...(notKept.length > 0 && { notKept }),
-      ...(missing.length > 0 && { missingDirections: missing }),
-    };
+    return missing.length === 0 ? status : { ...status, missingDirections: missing };
   }
 
   private lagsOf(row: Row): readonly DirectionLag[] {

@@ -1,10 +1,9 @@
 /** All that a process keeps of a topic that is not awake in it. */
 
-import type { Direction } from '../../../core/selection/index.js';
+import type { Direction, TopicSettings } from '../../../core/selection/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
 import { hashKey } from '../../../modules/ring/index.js';
 import type { IdleWatch } from '../../../ports/index.js';
-import type { ResolvedSettings } from '../topic.js';
 
 export interface Row {
   readonly name: string;
@@ -15,7 +14,7 @@ export interface Row {
 
 /** Equal plans are one object. */
 export interface Plan {
-  readonly settings: ResolvedSettings;
+  readonly settings: TopicSettings;
   /** The clusters that have the topic. */
   readonly clusters: readonly string[];
   /** The directions whose source has the topic, and can be read here. */

@@ -4,11 +4,11 @@
  * `sleepAfterMs`, no row has an owner, and each is always awake in all processes.
  */
 
-import type { Selection } from '../../../core/selection/index.js';
+import type { Selection, TopicSettings } from '../../../core/selection/index.js';
 import { sleepOrAbort, WorkQueue, withSignals } from '../../../platform/index.js';
 import type { SupervisedCluster } from '../../../ports/index.js';
 import type { Context } from '../context.js';
-import type { ReplicatedTopic, ResolvedSettings } from '../topic.js';
+import type { ReplicatedTopic } from '../topic.js';
 import { type AwakeHost, AwakeTopic, TOGETHER_MS } from './awake.js';
 import { Plans } from './plans.js';
 import type { Plan, Row } from './row.js';
@@ -32,8 +32,8 @@ export interface TableOwner {
   /** The table keeps the awake topics in this map. */
   readonly byName: Map<string, ReplicatedTopic>;
   leads(cluster: string): boolean;
-  settingsOf(topic: string): ResolvedSettings;
-  create(topic: string, settings: ResolvedSettings): ReplicatedTopic;
+  settingsOf(topic: string): TopicSettings;
+  create(topic: string, settings: TopicSettings): ReplicatedTopic;
   /** No cluster has the topic any more, or it is no longer selected. `stopped` is given if parts of it still run. */
   onGone(topic: string, stopped: Promise<void> | undefined): void;
 }
@@ -201,7 +201,7 @@ export class TopicTable implements AwakeHost {
     return share !== undefined && this.context.clock.now() - share.sinceMs > CHECK_AGAIN_MS;
   }
 
-  private plan(name: string, settings: ResolvedSettings, clusters: readonly string[]): void {
+  private plan(name: string, settings: TopicSettings, clusters: readonly string[]): void {
     const plan = this.plans.of(name, settings, clusters);
     const known = this.rows.get(name);
     if (known?.plan === plan) return;
