@@ -33,7 +33,7 @@ const COUNTED_MS = 2_000;
 /** No fault of a run can cause these problems. */
 const NEVER = [
   ...['copiesDiffer', 'segmentFailed', 'newerVersion', 'recordUnreadable', 'clustersConfused'],
-  ...['directionMissing', 'messagesNotKept', 'topicRemoved', 'configurationRefused'],
+  ...['directionMissing', 'topicRemoved', 'configurationRefused'],
 ];
 const LOSSES = ['messagesLost', 'messagesMaybeLost'];
 

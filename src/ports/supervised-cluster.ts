@@ -83,6 +83,7 @@ export interface SupervisedCluster {
   /**
    * Makes the cluster keep the messages of a topic for the cluster `to`, although replication cannot start yet. Changes nothing if
    * they are kept already. Returns false if the cluster lacks the topic. Not needed if only `prune` deletes messages.
+   * `startAt` is undefined if the settings have none.
    */
   retain?(topic: string, to: string, startAt: TopicSettings['startAt']): Promise<boolean>;
   /**
@@ -144,6 +145,8 @@ export interface SupervisedTopic {
    * `nearCluster` is the supervisor's option of that name.
    */
   connect?(destination: SupervisedTopic, notify: Notify, nearCluster?: string): Promise<DirectionConnection>;
+  /** @internal Asked before `connect` if `startAt` is not set. With a fault, the direction waits, and the call is repeated. */
+  checkStart?(to: string): Promise<readonly Finding[]>;
   /**
    * Returns the number of entries that each segment keeps for a destination, by segment id. Needed to measure the lag of a direction
    * whose replicator cannot start. If the topic has no subscription for that destination, it is empty or rejects.

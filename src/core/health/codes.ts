@@ -136,8 +136,13 @@ export const PROBLEM_KINDS = Object.freeze({
    * Do: Grant its role `produce` on the namespace, or run `isthmus cutover TOPIC --terminate`.
    */
   fenceMissing: critical('let the role of isthmus produce on the source, or terminate the source', { afterMs: 30_000 }),
-  /** A policy of the namespace stops replication. */
+  /** A policy of the namespace stops replication, or can hide entries from it. */
   policyBlocks: critical('change the policy of the namespace'),
+  /**
+   * A migrated topic has messages from when it was a classic topic, and Pulsar may have replicated them. Its replication waits until
+   * `startAt` is set, and the source keeps its new messages.
+   */
+  historyRepeated: critical('set startAt to earliest, or to latest if Pulsar has replicated all messages'),
   /**
    * A topic of `classicTopics` is missing on a destination, has other partitions there, or cannot be compared. Pulsar's own
    * replicator may not copy it. Do: Look up the reason with which the cause begins.
@@ -269,9 +274,9 @@ export const PROBLEM_KINDS = Object.freeze({
   /**
    * Entries were older than `messageTtlSeconds` when their turn came, so isthmus has left them out. The problem lasts for a day
    * after the last one, or until the process restarts.
-   * Do: Remove the cause of the lag, or raise the time to live.
+   * Do: Remove the cause of the lag, or raise `messageTtlSeconds`.
    */
-  messagesExpired: warning('remove the cause of the lag, or raise the time to live'),
+  messagesExpired: warning('remove the cause of the lag, or raise messageTtlSeconds'),
   /**
    * A segment of the source has a key whose hash is outside its range. The copies of that key can reach a wrong segment, and lose
    * their order. The problem lasts for a day after the last such key, or until the process restarts.
@@ -279,11 +284,6 @@ export const PROBLEM_KINDS = Object.freeze({
    * option `partitions` of `createLayout`.
    */
   keyOutsideRange: warning('correct the producer, or the segmentHash or the layout of the source'),
-  /**
-   * The source has the topic, but keeps no messages for the destination yet. What its consumers acknowledge now may never be
-   * replicated.
-   */
-  messagesNotKept: warning('create the topic on the destination, name it in topics, or set createTopics to true'),
   /**
    * Messages reach one cluster, but not a third one that this cluster replicates to, because copies are never sent on.
    * Do: Add the named direction, unless you want it that way.
@@ -305,8 +305,8 @@ export const PROBLEM_KINDS = Object.freeze({
   policyLimits: warning('change the policy of the namespace, or accept its limit'),
   /** Only `check` reports it. It names what isthmus changes in the `autoScalePolicy` of a topic. */
   scalingChanged: warning('accept the change, or change the settings'),
-  /** Only `check` reports it. isthmus will copy legacy segments that Pulsar may have replicated. */
-  historyRepeated: warning('if it has, begin with startAt: latest'),
+  /** Only `check` reports it. A default of this version treats the configuration differently than an earlier version did. */
+  defaultChanged: warning('write the setting that you want into the configuration'),
   /**
    * The state namespace lacks a policy or a topic, Pulsar replicates it, or requests for its replication policy keep failing.
    * Do: Follow the remedy of `isthmus check`.

@@ -84,7 +84,7 @@ export function* notComparedConditions(
 }
 
 function* topicConditions(facts: TopicFacts): Iterable<Condition> {
-  const { topic, clusters, audits = [], notKept = [], missingDirections = [] } = facts;
+  const { topic, clusters, audits = [], missingDirections = [] } = facts;
   for (const { cluster, controller } of clusters) {
     const { changeError, peers = [] } = controller ?? {};
     if (changeError !== undefined) yield { code: 'layoutRefused', place: { topic, cluster }, cause: changeError };
@@ -103,10 +103,6 @@ function* topicConditions(facts: TopicFacts): Iterable<Condition> {
     const { from, to } = audit;
     const remedy = `give the topic a retention of a few auditIntervalSeconds on ${from}. The warning ends an hour after the last deletion`;
     if (cause !== undefined) yield { code: 'messagesNotVerified', place: { topic, from, to }, cause, remedy };
-  }
-  for (const { from, to } of notKept) {
-    const cause = `${to} lacks the topic, so ${from} keeps no messages for it`;
-    yield { code: 'messagesNotKept', place: { topic, from, to }, cause };
   }
   for (const { from, via, to } of missingDirections) {
     const cause = `messages of ${from} reach ${via}, but not ${to}, because copies are never sent on`;

@@ -98,8 +98,6 @@ export interface TopicFacts {
   readonly isClassic?: boolean;
   readonly subscriptions: readonly SubscriptionFacts[];
   readonly audits?: readonly DirectionAudit[];
-  /** The directions whose source keeps no messages for the destination. */
-  readonly notKept?: readonly { readonly from: string; readonly to: string }[];
   /** Messages of `from` reach `via`, which replicates to `to`, but never sends copies on. */
   readonly missingDirections?: readonly { readonly from: string; readonly via: string; readonly to: string }[];
 }

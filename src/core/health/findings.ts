@@ -33,10 +33,13 @@ const STEP_CODES: Readonly<Record<string, ProblemCode>> = {
   createTopic: 'topicMissing',
   openTopic: 'topicUnusable',
   openMove: 'moveRefused',
-  // A failed call does not show that the subscription is missing, so this is not `messagesNotKept`.
   retain: 'sourceUnreadable',
   control: 'layoutRefused',
 };
+
+/** The source keeps the messages of a topic that a destination lacks, so its backlog grows until the operator takes one of these ways. */
+export const MISSING_TOPIC_REMEDY =
+  'create it, or set createTopics to true; a source keeps its messages until then. If it is not to be replicated, list it under topics with directions: [], and run isthmus end for it';
 
 export function isFault({ severity }: Pick<Finding, 'severity'>): boolean {
   return severity === 'fault';

@@ -9,6 +9,7 @@ export {
   conditionOf,
   type Finding,
   isFault,
+  MISSING_TOPIC_REMEDY,
   type ObstacleFacts,
   type PlacedFinding,
   placed,

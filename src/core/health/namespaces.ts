@@ -4,7 +4,7 @@ import type { Problem } from './types.js';
 
 /** A namespace or one of its policies can cause these for all its topics at once. */
 const CODES: ReadonlySet<ProblemCode> = new Set([
-  ...(['policyBlocks', 'policyLimits', 'topicMissing', 'messagesNotKept', 'classicTopicDiffers'] as const),
+  ...(['policyBlocks', 'policyLimits', 'topicMissing', 'classicTopicDiffers'] as const),
   ...(['replicatorMissing', 'directionMissing', 'failoverAtRisk'] as const),
 ]);
 const MAX_APART = 3;

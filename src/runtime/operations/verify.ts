@@ -55,7 +55,7 @@ export async function verifyStored(
   verification: Verification,
 ): Promise<{ readonly result: VerifyResult; readonly isCleared: boolean }> {
   const { repair: isRepairing, spool, ...options } = withRate(verification);
-  const { topic, from, to, as } = direction;
+  const { topic, to, as } = direction;
   const { clock } = options;
   const stored = operations.direction(direction);
   const isRunning = await stored.isRunning();
@@ -68,7 +68,7 @@ export async function verifyStored(
       { ...((await spool?.around(ports, options)) ?? ports), repair: isRepairing ? repair : undefined },
       {
         ...options,
-        ttlMs: as === undefined ? messageTtlSeconds(selection, topic, from) * 1_000 : 0,
+        ttlMs: as === undefined ? messageTtlSeconds(selection, topic) * 1_000 : 0,
         senders: settingsFor(selection, topic).directions.flatMap((pair) => (pair[1] === to ? pair[0] : [])),
         patienceMs: isRunning === false ? 0 : PATIENCE_MS,
         ...(isRunning === undefined && { maxStallMs: STALL_MS }),

@@ -51,7 +51,7 @@ export { backlogsIn, quotaOf, readableQuotas, readQuota } from './quotas.js';
 export { dispatchRateOf, trafficIn } from './rates.js';
 export { RequestPace } from './request-pace.js';
 export { isSound, restoreAndSubscribe, restoreSegments } from './restore.js';
-export { type NamespaceRules, namespaceRules, rulesOf, strategyOf } from './rules.js';
+export { type HidingRules, hidingRulesOf, type NamespaceRules, namespaceRules, rulesOf, strategyOf } from './rules.js';
 export { hasConsumer, partitionIn, subscriptionsOf, unreportedOf } from './statistics.js';
 export { blockingSegment, wouldBlock } from './subscribing.js';
 export { TerminatedWatch } from './terminated-watch.js';

@@ -13,7 +13,7 @@ import {
 import type { AdminResult } from './types.js';
 
 /** A setting of the broker that the credentials may not read counts as Pulsar's default. The number 0 means no limit. */
-export interface NamespaceRules extends NamespaceLimits {
+export interface NamespaceRules extends NamespaceLimits, HidingRules {
   /** The quotas by size and by age, each with its own action. */
   readonly backlogQuotas: readonly BacklogQuota[];
   readonly maxSubscriptionsPerTopic: number;
@@ -30,6 +30,10 @@ export interface NamespaceRules extends NamespaceLimits {
   /** True if a producer may register a new schema. */
   readonly addsSchemas: boolean;
   readonly schemaStrategy: string;
+}
+
+/** The policies with which brokers can hide entries from a consumer, without an error. */
+export interface HidingRules {
   /** The names of the entry filters; empty if there is none. */
   readonly entryFilters: string;
   readonly isMigrated: boolean;
@@ -79,6 +83,12 @@ export function rulesOf(own: Values, settings: Values | undefined): NamespaceRul
     requiresSchema: isOn(own.schema_validation_enforced || undefined, 'isSchemaValidationEnforced'),
     addsSchemas: isOn(own.is_allow_auto_update_schema, 'isAllowAutoUpdateSchemaEnabled', true),
     schemaStrategy: strategyOf(own, defaults),
+    ...hidingRulesOf(own, defaults),
+  };
+}
+
+export function hidingRulesOf(own: Values = {}, defaults: Values = {}): HidingRules {
+  return {
     entryFilters: listOf(valuesOf(own.entryFilters).entryFilterNames) || listOf(defaults.entryFilterNames),
     isMigrated: own.migrated === true,
   };

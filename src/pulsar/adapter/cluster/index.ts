@@ -38,3 +38,4 @@ export { directionsTo, type InventoryCluster, movedTopicsOn, topicsOn } from './
 export { type LeaderOptions, type Leadership, leaderships } from './leader.js';
 export { allOperations, askMembers, HALT_MS, type OperatedCluster, pulsarOperations } from './operations.js';
 export { type PulsarClusterOptions, pulsarCluster, supervisedCluster } from './supervised.js';
+export { waitingDirections } from './waiting.js';

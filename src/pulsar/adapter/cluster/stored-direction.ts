@@ -14,7 +14,7 @@ import { entryAt, lastEntryOf } from '../reading/index.js';
 import { pulsarSource } from '../source/index.js';
 import type { StoreName } from '../state/index.js';
 import { segmentTopicsOf } from '../subscriptions/index.js';
-import { directionNames, keeperOf, required, rewindSubscription, topicRequests } from '../topic/index.js';
+import { directionNames, keeperOf, required, rewindSubscription, startMarkOf, topicRequests } from '../topic/index.js';
 
 type End = Pick<PulsarConnection, 'admin' | 'client' | 'state'>;
 type TopicNames = { readonly source: string; readonly destination: string };
@@ -60,7 +60,7 @@ export class DirectionRecords {
     this.destination = clusters.get(to);
     this.subscription = subscription;
     this.pin = pinSubscription;
-    this.startMark = `${subscription}.starting`;
+    this.startMark = startMarkOf(subscription);
   }
 
   /** The number of entries that the source keeps for this direction; `none` if it has no subscription for it. */

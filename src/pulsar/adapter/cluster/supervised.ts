@@ -22,6 +22,7 @@ import { listTopics, openMove } from '../move/index.js';
 import { reasonOf, type TopicsUpdate } from '../protocol/index.js';
 import { answerPeers, statePeerChannel } from '../state/index.js';
 import { pulsarSubscriptions } from '../subscriptions/index.js';
+import { HidingPolicies } from './hiding-policies.js';
 import { IdleWatches } from './idle-watch.js';
 import { createLock, prepareCluster } from './internal-topics.js';
 import { leaderships } from './leader.js';
@@ -59,6 +60,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
   const idle = new IdleWatches(connection);
   const watch = new StateWatch(connection);
   const unselected = new UnselectedMirrors(connection);
+  const hiding = new HidingPolicies(name);
   const cluster: SupervisedCluster & ClassicCluster & FigureKeeper = {
     name,
     caps,
@@ -73,7 +75,8 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     prepare: (signal, notify, selection) =>
       prepareCluster(connection, signal, notify, selection === undefined || replicates(selection, name)),
     readPolicies: ({ clusters, ...rest }) =>
-      readPolicies({ clusters: new Map(clusters), ...detached(rest) }, connection, (namespace, limits) => {
+      readPolicies({ clusters: new Map(clusters), ...detached(rest) }, connection, (namespace, limits, rules) => {
+        hiding.note(namespace, rules);
         // The next reading repeats a write that fails, and a state topic that does not answer is a problem of its own.
         state
           .causes(namespace)
@@ -87,6 +90,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
         ...stateConditions(name, state, selection, watch.awaitsTakeover),
         ...watch.conditions(),
         ...unselected.conditions(),
+        ...hiding.conditions(selection),
         ...clientConditions(name, client),
       ];
     },

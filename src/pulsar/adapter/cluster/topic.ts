@@ -2,12 +2,27 @@
 
 import type { Layout } from '../../../modules/layout/index.js';
 import type { Caps } from '../../../modules/merge-rule/internal.js';
-import type { AuditPorts, DirectionConnection, LayoutHost, Notify, SupervisedTopic } from '../../../ports/index.js';
+import type {
+  AuditPorts,
+  DirectionConnection,
+  Finding,
+  LayoutHost,
+  Notify,
+  SupervisedTopic,
+} from '../../../ports/index.js';
 import { deleteOldSegments, replaceTerminated } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
-import { auditPorts, backlogsOf, connectTopics, namesOf, type OpenTopic } from '../connection/index.js';
+import {
+  auditPorts,
+  backlogsOf,
+  connectTopics,
+  namesOf,
+  needsStartAt,
+  type OpenTopic,
+  startAtFinding,
+} from '../connection/index.js';
 import { PulsarLayouts, PulsarScaling, pulsarHost, stopAutomaticMerges } from '../layout/index.js';
-import { directionNames, subscriptionsOf } from '../topic/index.js';
+import { directionNames, SegmentTopics, subscriptionsOf } from '../topic/index.js';
 
 export class PulsarTopic implements SupervisedTopic {
   readonly scaling: PulsarScaling;
@@ -43,6 +58,12 @@ export class PulsarTopic implements SupervisedTopic {
     return Object.assign(await connectTopics(this.opened, destination.opened, names, notify, nearCluster), {
       remoteNames,
     });
+  }
+
+  async checkStart(to: string): Promise<readonly Finding[]> {
+    const place = { topic: this.name, from: this.cluster.name, to };
+    const layout = await new SegmentTopics(this.topic, this.layouts).load();
+    return (await needsStartAt(this.cluster, place, layout)) ? [startAtFinding(place)] : [];
   }
 
   backlogs(to: string): Promise<ReadonlyMap<number, number>> {

@@ -2,14 +2,14 @@
 
 import { isRecord } from '../../../modules/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
-import { systemClock, timeOfDay } from '../../../platform/index.js';
-import type { AuditedTopic, AuditPorts, RepairPorts } from '../../../ports/index.js';
+import { orUndefined, systemClock, timeOfDay } from '../../../platform/index.js';
+import type { AuditedTopic, AuditPorts, RepairPorts, Send } from '../../../ports/index.js';
 import { appliedRetention, isClassic, objectOf, type PulsarAdmin, plainName } from '../admin/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { boundAt, deletedUpTo, lastPositionOf, readBack } from '../reading/index.js';
-import { addEntry } from '../remote/index.js';
+import { addEntry, renamedCopy } from '../remote/index.js';
 import type { StateTopic } from '../state/index.js';
-import { required, schemaTranslator, segmentTopic, storeOf } from '../topic/index.js';
+import { required, schemaTranslator, segmentTopic, storeOf, topicRequests } from '../topic/index.js';
 import { namesOf } from './names.js';
 import { readPaceOf, segmentStatistics } from './read-paces.js';
 import { closedBefore, lastOldEntry } from './start-search.js';
@@ -60,9 +60,18 @@ export function repairPorts(from: AuditedCluster, to: AuditedCluster, options: A
   const topic = plainName(destination);
   const anySegment = async () => segmentTopic(topic, (await layoutOf(to, destination)).active[0] as Segment);
   const withScheme = isClassic(source) ? source : `topic://${plainName(source)}`;
+  // The copies get the producer names that the replicator or the move gives them.
+  const isMove = options.destination !== undefined;
+  let renames: Promise<boolean | undefined> | undefined;
+  const named = async ({ segmentId }: Segment, send: Send): Promise<Send> => {
+    if (isMove) return send;
+    renames ??= orUndefined(async () => topicRequests(to.admin, withScheme).deduplicates?.(segmentId));
+    return (await renames) === false ? send : { ...send, buffers: renamedCopy(send.buffers) };
+  };
   return {
     schemas: schemaTranslator({ client: from.client, topic: withScheme }, { client, topic: anySegment }),
-    append: (segment, send) => addEntry({ client, topic, segment, name, ...NO_REPORTS }, send),
+    append: async (segment, send) =>
+      addEntry({ client, topic, segment, name, ...NO_REPORTS }, await named(segment, send)),
     async maxEntryBytes() {
       const limit = await client.maxMessageBytes();
       if (limit.type !== 'answered') throw new Error(`${to.name} does not answer`);

@@ -1,5 +1,5 @@
 /** Checks whether a cluster, a namespace or a topic can be replicated, without changing anything. */
-import { CLASSIC_REMEDY } from '../../../core/health/index.js';
+import { CLASSIC_REMEDY, MISSING_TOPIC_REMEDY } from '../../../core/health/index.js';
 import { namespaceOf, type TopicSettings } from '../../../core/selection/index.js';
 import type { Finding } from '../../../ports/index.js';
 import { isAbsent, isOfOtherCluster, MISREAD_NAME, nameObstacle, resultOf } from '../admin/index.js';
@@ -199,8 +199,7 @@ async function explainMissing(
 }
 
 function missingTopic(where: string): Finding {
-  const remedy = 'create it, or set createTopics to true';
-  return { severity: 'fault', code: 'topicMissing', where, what: 'it does not exist', remedy };
+  return { severity: 'fault', code: 'topicMissing', where, what: 'it does not exist', remedy: MISSING_TOPIC_REMEDY };
 }
 
 async function checkLayoutRights(

@@ -29,6 +29,7 @@ export async function connectTopics(
 ): Promise<DirectionConnection> {
   const to = destination.cluster;
   const limit = await to.client.maxMessageBytes();
+  const isMove = directionOf(store, to.name).as !== undefined;
   const members = to.state.join(store, { from: from.name, to: to.name, nearCluster });
   const refusals = new Map<number, string>();
   const rooms = [backlogRoom(from.admin, topic), backlogRoom(to.admin, destination.topic)];
@@ -45,7 +46,7 @@ export async function connectTopics(
     notes: from.state.notes(store),
     async discardRules(segmentId = 0) {
       const { admin, state } = from;
-      const of = directionOf(store, to.name).as === undefined ? 'namespace' : 'topic';
+      const of = isMove ? 'topic' : 'namespace';
       const load = () => (of === 'topic' ? state.notes(store).causes : state.causes(namespaceOf(store.topic))).limits();
       const partition = isClassic(topic) ? await new SegmentTopics(topic, layouts).of(segmentId) : undefined;
       const rules = await Promise.all([
@@ -69,6 +70,8 @@ export async function connectTopics(
     requests: topicRequests(to.admin, destination.topic),
     pinSubscription,
     readSubscription,
+    // The producers of a moved topic follow it, and continue their sequence ids.
+    keepsProducerNames: isMove,
     ...(limit.type === 'answered' ? { maxMessageBytes: limit.bytes } : {}),
     // Report each wait once, and not while a lost connection explains it. If it lasts, it becomes a problem.
     waitingAfterMs: WAITING_MS,

@@ -16,7 +16,7 @@ export { PulsarConnection, type PulsarConnectionOptions } from './connection.js'
 export { checkDistinct, checkUrlsByState, checkUrlsByTopic } from './identity.js';
 export { namesOf } from './names.js';
 export { readPolicies, unknownName } from './policies.js';
-export { delayFindings, policyFindings, statePolicyFindings } from './policy-findings.js';
+export { delayFindings, hidingFindings, policyFindings, statePolicyFindings } from './policy-findings.js';
 export { retain } from './retain.js';
 export { checkRights } from './rights.js';
 
@@ -24,4 +24,5 @@ export { checkRights } from './rights.js';
 
 /** @internal */
 export { clientConditions, stateConditions } from './conditions.js';
+export { type LegacyPartition, legacyHistory, needsStartAt, startAtFinding, TAKE_OVER_PAGE } from './first-start.js';
 export { namesMissingRight } from './roles.js';

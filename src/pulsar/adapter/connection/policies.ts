@@ -9,7 +9,15 @@ import {
   type Selection,
 } from '../../../core/selection/index.js';
 import type { Finding, PoliciesRead } from '../../../ports/index.js';
-import { type AdminFailure, limitsOf, type PulsarAdmin, readNamespace, scalableValues } from '../admin/index.js';
+import {
+  type AdminFailure,
+  type HidingRules,
+  hidingRulesOf,
+  limitsOf,
+  type PulsarAdmin,
+  readNamespace,
+  scalableValues,
+} from '../admin/index.js';
 import { deletingLimits } from '../source/index.js';
 import type { PulsarConnection } from './connection.js';
 
@@ -19,7 +27,7 @@ const RIGHTS = 'name a layoutToken of a tenant admin, or of a super-user if the 
 export async function readPolicies(
   selection: Selection,
   { name, admin }: Pick<PulsarConnection, 'name' | 'admin'>,
-  onLimits?: (namespace: string, limits: readonly DeletingLimit[]) => void,
+  onRead?: (namespace: string, limits: readonly DeletingLimit[], hiding: HidingRules) => void,
 ): Promise<PoliciesRead> {
   const policies = new Map<string, NamespacePolicies>();
   const findings: Finding[] = [];
@@ -33,6 +41,7 @@ export async function readPolicies(
       readNamespace(admin, namespace, (...read) => ({
         ...limitsOf(...read),
         deleting: deletingLimits(...read).limits,
+        hiding: hidingRulesOf(...read),
       })),
       scalableValues(admin, namespace, 'messageTTL', isSelected),
     ]);
@@ -40,7 +49,7 @@ export async function readPolicies(
       if (limits.type !== 'notFound') fault(`the policies of ${namespace} cannot be read`, limits);
       continue;
     }
-    onLimits?.(namespace, limits.value.deleting);
+    onRead?.(namespace, limits.value.deleting, limits.value.hiding);
     const { replicationClusters: clusters, messageTtlSeconds: ttl } = limits.value;
     if (clusters === 'unknown' && usesPolicy(selection, namespace)) {
       fault(`the policies of ${namespace} cannot be read`, {

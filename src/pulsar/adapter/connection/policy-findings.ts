@@ -1,6 +1,6 @@
 /** Decides what the policies of a namespace mean for replication. docs/operating/limits.md has the same rules as a table. */
 import type { Finding } from '../../../ports/index.js';
-import { type BacklogQuota, EVICTION, type NamespaceRules } from '../admin/index.js';
+import { type BacklogQuota, EVICTION, type HidingRules, type NamespaceRules } from '../admin/index.js';
 
 /** The part that a cluster has in the replication of one topic. */
 export interface TopicUse {
@@ -46,9 +46,17 @@ export function statePolicyFindings(rules: NamespaceRules): readonly Note[] {
   return [...refusals(rules), ...(rules.requiresEncryption ? [blocks('encryption is required', remedy)] : [])];
 }
 
-function* refusals({ allowsExclusive, entryFilters, isMigrated }: NamespaceRules): Iterable<Note> {
-  if (!allowsExclusive)
+function* refusals(rules: NamespaceRules): Iterable<Note> {
+  if (!rules.allowsExclusive)
     yield blocks('exclusive subscriptions are disabled', 'add Exclusive to subscriptionTypesEnabled');
+  yield* hidingFindings(rules);
+}
+
+export function hidingFindings(rules: HidingRules): readonly Note[] {
+  return [...hiding(rules)];
+}
+
+function* hiding({ entryFilters, isMigrated }: HidingRules): Iterable<Note> {
   if (entryFilters !== '') {
     yield blocks(
       `the entry filters ${entryFilters} can hide entries from isthmus, which would lose or repeat them unnoticed`,
@@ -148,8 +156,8 @@ function* copies(rules: NamespaceRules, sources: NamespaceUse['sources']): Itera
   }
   if (rules.deduplicates) {
     yield limits(
-      'the brokers deduplicate by producer name, and after an unload they count the copies too',
-      'never give producers on two clusters the same fixed name, or the brokers drop messages of the local one',
+      'the brokers deduplicate by producer name, so since 0.13.0 a copy has the producer name NAME@SOURCE',
+      'if a consumer reads the producer name of a message, let it accept that suffix',
     );
   }
 }

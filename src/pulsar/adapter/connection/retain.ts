@@ -4,15 +4,16 @@ import { systemClock } from '../../../platform/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { PulsarLayouts } from '../layout/index.js';
 import { SourceSubscription } from '../source/index.js';
-import { required, SegmentTopics, storeOf, subscriptionsOf, topicRequests } from '../topic/index.js';
+import { required, SegmentTopics, startMarkOf, storeOf, subscriptionsOf, topicRequests } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
+import { needsStartAt } from './first-start.js';
 
 /** See `SupervisedCluster.retain`. `name` is `tenant/namespace/name`. */
 export async function retain(
   cluster: PulsarConnection,
   name: string,
   to: string,
-  startAt: 'earliest' | 'latest',
+  startAt: 'earliest' | 'latest' | undefined,
 ): Promise<boolean> {
   const { client, admin } = cluster;
   const topic = `topic://${name}`;
@@ -28,6 +29,11 @@ export async function retain(
   const topics = new SegmentTopics(topic, layouts);
   const notes = cluster.state.notes(storeOf(name, cluster.name, to));
   try {
+    if (startAt === undefined && (await needsStartAt(cluster, { topic: name, to }, await topics.load()))) {
+      // `startAt` applies only while the subscription does not exist, so the temporary one keeps the messages.
+      await requests.ensureSubscription(startMarkOf(subscription));
+      return true;
+    }
     await new SourceSubscription({ client, requests, topics, subscription, notes, clock: systemClock }).created(
       startAt,
     );

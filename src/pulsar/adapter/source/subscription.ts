@@ -9,7 +9,7 @@ import { timeOfDay } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import { type PulsarClient, reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import type { StateNotes } from '../state/index.js';
-import type { SegmentTopics, TopicRequests } from '../topic/index.js';
+import { type SegmentTopics, startMarkOf, type TopicRequests } from '../topic/index.js';
 
 export interface SourceSubscriptionOptions {
   readonly client: PulsarClient;
@@ -192,7 +192,7 @@ export class SourceSubscription {
   }
 
   private get startMark(): string {
-    return `${this.options.subscription}.starting`;
+    return startMarkOf(this.options.subscription);
   }
 
   private async removeStartMark(): Promise<void> {

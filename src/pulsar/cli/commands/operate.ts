@@ -21,6 +21,7 @@ import { classicLossJobs } from './accept-loss/accept-loss-classic.js';
 import { cutover } from './cutover/cutover.js';
 import { END_COUNTS, end } from './end/end.js';
 import { classicEndJobs } from './end/end-classic.js';
+import { addWaiting } from './end/end-waiting.js';
 import { stateRemains } from './end/remains.js';
 import { merge } from './merge/merge.js';
 import { setPause } from './pause/pause.js';
@@ -85,6 +86,8 @@ async function operateIn(session: Session, invocation: Invocation): Promise<numb
   if (call.command === 'cutover') return cutover(session, invocation);
   const { topics: known, leftOut } = session;
   const isPattern = namesPattern(call, known.keys());
+  if (call.command === 'end' && !isPattern && lost === undefined && classic.length === 0)
+    await addWaiting(session, name);
   const directionsOf = (topic: string) =>
     (known.get(topic) ?? []).filter(({ from }) => source === undefined || source === from);
   const named = namedAmong(call, known.keys());
