@@ -83,9 +83,9 @@ export interface SupervisedCluster {
   /**
    * Makes the cluster keep the messages of a topic for the cluster `to`, although replication cannot start yet. Changes nothing if
    * they are kept already. Returns false if the cluster lacks the topic. Not needed if only `prune` deletes messages.
-   * `startAt` is undefined if the settings have none.
+   * `isDefault` is true if the settings have no `startAt`.
    */
-  retain?(topic: string, to: string, startAt: TopicSettings['startAt']): Promise<boolean>;
+  retain?(topic: string, to: string, startAt: 'earliest' | 'latest', isDefault?: boolean): Promise<boolean>;
   /**
    * Needed for moves from this cluster. Checks both topics, and creates the destination. Returns faults, and changes nothing, if
    * the move cannot begin or go on; the call is then repeated.

@@ -56,6 +56,8 @@ export interface TopicCreatorOptions extends CreationOptions {
   readonly cluster: string;
   /** If true, a created topic gets the properties, policies and subscriptions of the source topic. Default: false. */
   readonly copyAttributes?: boolean;
+  /** @internal After each of these pauses, a created topic also gets the subscriptions that its source has got meanwhile. */
+  readonly subscriptionPausesMs?: readonly number[];
   /** Time limit of one look-up of the topic, or of its creation, in milliseconds; default 30,000. */
   readonly callLimitMs?: number;
 }
@@ -281,7 +283,25 @@ class RunningTopicCreator implements TopicCreator {
     if (result.type === 'incomplete') this.owe({ creation, attributes: result.missing, reason: result.reason });
     else if (result.type === 'done' && attributes !== undefined) this.owe(undefined);
     else if (result.type !== 'failed') this.owe(before);
+    if (attributes !== undefined && (result.type === 'done' || result.type === 'incomplete'))
+      this.run(this.addLateSubscriptions(creation, attributes));
     return result;
+  }
+
+  /** An application creates its subscriptions after its topic, so the first read of the attributes can be too early. */
+  private async addLateSubscriptions(creation: Creation, first: TopicAttributes): Promise<void> {
+    const known = new Set(Object.keys(first.subscriptions));
+    for (const pauseMs of this.options.subscriptionPausesMs ?? []) {
+      await this.clock.sleep(pauseMs, this.tasks.signal);
+      const read = await this.inTurn(() => this.attributesFor(creation));
+      const all = read?.type === 'found' ? Object.entries(read.value.subscriptions) : [];
+      const late = all.filter(([name]) => !known.has(name));
+      if (late.length === 0) continue;
+      for (const [name] of late) known.add(name);
+      const { properties = {}, policies = {}, subscriptions = {} } = this.owed?.attributes ?? {};
+      const attributes = { properties, policies, subscriptions: { ...subscriptions, ...Object.fromEntries(late) } };
+      this.owe({ creation, attributes, reason: 'the source has got further subscriptions' });
+    }
   }
 
   private owe(owed: OwedAttributes | undefined): void {

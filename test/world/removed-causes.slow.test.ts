@@ -11,7 +11,7 @@ import { furnish } from './plan/furnish.js';
 import { NAMESPACE } from './plan/mix.js';
 import { PLAIN, TOPIC } from './plan/plain.js';
 
-const REPLICATED: SupervisorSettings = { topics: { [TOPIC]: { directions: [['a', 'b']], messageTtlSeconds: 0 } } };
+const REPLICATED: SupervisorSettings = { topics: { [TOPIC]: { directions: [['a', 'b']] } } };
 const MOVED: SupervisorSettings = { topics: {}, moves: { [TOPIC]: { from: 'a', to: 'b' } } };
 
 const wait = (seconds: number) => new Promise((resolve) => setTimeout(resolve, seconds * 1_000));

@@ -97,7 +97,8 @@ export class Retention {
     let exists: boolean | undefined;
     const retain = async () => {
       const isDue = () => isNeeded() && !owner.isHalted(place);
-      exists = await this.calls.run(async () => isDue() && cluster.retain?.(place.topic, place.to, startAt()));
+      const ask = () => cluster.retain?.(place.topic, place.to, startAt() ?? 'earliest', startAt() === undefined);
+      exists = await this.calls.run(async () => isDue() && ask());
       return [];
     };
     if (startAt() === 'latest' || !owner.isUrgent(place)) await sleepOrAbort(clock, DELAY_MS, signal);

@@ -15,6 +15,8 @@ import type { Obstacle } from './types.js';
 const AT_ONCE = 8;
 /** Time limit of one look-up or creation of a topic, in milliseconds. */
 const CALL_LIMIT_MS = 10_000;
+/** The pauses after which a created topic gets the new subscriptions of its source. Pulsar keeps a ledger open for ten minutes. */
+const SUBSCRIPTION_PAUSES_MS = [10_000, 290_000];
 
 export interface TopicCreationOptions {
   readonly admins: ReadonlyMap<string, TopicAdmin>;
@@ -138,6 +140,7 @@ export class TopicCreation {
         topic: nameOf(topic),
         cluster: to,
         copyAttributes,
+        subscriptionPausesMs: SUBSCRIPTION_PAUSES_MS,
         callLimitMs: CALL_LIMIT_MS,
         watchMs: Number.POSITIVE_INFINITY,
       },

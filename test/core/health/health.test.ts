@@ -88,13 +88,12 @@ describe('judgeHealth', () => {
     expect(codesOf({ nowMs: hours * 3_600_000, directions: [direction] })).toEqual(codes);
   });
 
-  it('a difference of the audit, a missing direction and messages that are not kept are problems, the worst first', () => {
+  it('a difference of the audit and a missing direction are problems, the worst first', () => {
     const topic = {
       ...{ topic: 't', clusters: [], subscriptions: [] },
       missingDirections: [{ from: 'a', via: 'b', to: 'c' }],
-      notKept: [place],
       audits: [{ ...place, difference: '1 message missing' }],
     };
-    expect(codesOf({ topics: [topic] })).toEqual(['copiesDiffer', 'messagesNotKept', 'directionMissing']);
+    expect(codesOf({ topics: [topic] })).toEqual(['copiesDiffer', 'directionMissing']);
   });
 });

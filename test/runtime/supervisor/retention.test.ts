@@ -27,6 +27,12 @@ function start(topics: SupervisorOptions['topics'], destination: Partial<Supervi
 describe('a topic that the destination lacks', () => {
   it.each([
     ['is named', { [TOPIC]: {} }, {}],
+    ['a pattern selects', { 'public/default/*': {} }, {}],
+    [
+      'a pattern selects, and the destination is down',
+      { 'public/default/*': {} },
+      { prepare: () => new Promise<never>(() => undefined) },
+    ],
     ['is to be created', { 'public/default/*': { createTopics: true } }, {}],
     ['is named, and the destination is down', { [TOPIC]: {} }, { prepare: () => new Promise<never>(() => undefined) }],
   ])('the source keeps the messages of a topic that %s', async (_, topics, destination) => {
@@ -35,19 +41,6 @@ describe('a topic that the destination lacks', () => {
     a.create(TOPIC);
     await advance(6_000);
     expect(source.calls).toEqual([`${TOPIC} b earliest`]);
-    expect(supervisor.status().topics.flatMap(({ notKept = [] }) => notKept)).toEqual([]);
-    await supervisor.stop();
-  });
-
-  it('the status says that the messages of a topic which only a pattern selects are not kept', async () => {
-    const { a, b, source, supervisor, advance } = start({ 'public/default/*': {} });
-    a.create(TOPIC);
-    await advance();
-    expect([source.calls, supervisor.status().topics[0]?.notKept]).toEqual([[], [{ from: 'a', to: 'b' }]]);
-    expect(supervisor.status().problems.map(({ code }) => code)).toContain('messagesNotKept');
-    b.create(TOPIC);
-    await advance();
-    expect(supervisor.status().topics[0]?.notKept).toBeUndefined();
     await supervisor.stop();
   });
 
@@ -66,14 +59,13 @@ describe('a topic that the destination lacks', () => {
     await supervisor.stop();
   });
 
-  it('a failed call does not claim that messages are not kept, and its obstacle ends when replication runs', async () => {
+  it('the obstacle of a failed call ends when replication runs', async () => {
     const { a, b, source, supervisor, obstacles, advance } = start({ [TOPIC]: {} });
     const codes = () => supervisor.status().problems.map(({ code }) => code);
     source.failure = 'no answer in time';
     a.create(TOPIC);
     await advance(100_000);
     expect(obstacles()).toContain(`topic ${TOPIC} from a to b: retain has failed: no answer in time`);
-    expect(codes()).not.toContain('messagesNotKept');
     b.create(TOPIC);
     await advance();
     expect([obstacles(), codes()]).toEqual([[], []]);

@@ -70,7 +70,7 @@ export const CHECK_SCENES = [
   ),
   scenesOf('a migrated topic', { config: selecting(TOPIC), senders: [], prepare: migrated }, [
     'check',
-    0,
+    1,
     'historyRepeated',
   ]),
   fault('no right to consume', CONFIG, 'may not consume', created('b'), forbidden('subscribe')),

@@ -16,6 +16,9 @@ const WAIT = { tries: 150, ms: 200 };
 /** The limit of a small destination, and the size of the messages that exceed it. */
 export const SMALL_BYTES = 8_192;
 
+/** The application has the same producer name on all clusters. */
+export const PRODUCER_NAME = 'shop';
+
 export class Producer {
   /** The cluster to which the address of a topic leads now; undefined while it is closed. */
   private readonly led = new Map<string, Broker | undefined>();
@@ -115,7 +118,7 @@ export class Producer {
     const more = Array.from({ length: others }, () => message(dice.pick(neighbours)));
     const outer: Outer = {
       ...{
-        producerName: `shop-${home.name}`,
+        producerName: PRODUCER_NAME,
         sequenceId: this.sent,
         publishedAtMs: sentAtMs,
         isCompressed: uses(mix, 'compression'),

@@ -87,14 +87,13 @@ export class Product {
       defaults: move
         ? { audit }
         : {
-            ...{ convergeLayouts, audit, createTopics, copyAttributes: copyAttributes && createTopics },
+            ...{ convergeLayouts, audit, createTopics },
+            ...(uses(mix, 'bareTopics') && { copyAttributes: false }),
             ...{ mergeColdSegments: uses(mix, 'scaling'), keepLowestCap: uses(mix, 'scaling') },
             directions: uses(mix, 'byPolicy') ? 'policy' : directions,
-            startAt: uses(mix, 'startsAtEnd') ? 'latest' : 'earliest',
+            ...(uses(mix, 'startsAtEnd') && { startAt: 'latest' }),
             subscriptions: mix.follows ? [BILLING] : [],
             ...(mix.follows && { active: 'a' }),
-            // Otherwise, messages that are older than the source's time to live would be skipped by design.
-            messageTtlSeconds: 0,
           },
     };
   }

@@ -58,9 +58,11 @@ function describe({ disk, name: cluster }: Broker, namespace: string, policies: 
   return {
     ...Object.fromEntries(Object.entries(POLICIES).map(([name, [member]]) => [member, policies[name]])),
     backlog_quota_map: quotasOf(policies),
-    // These two are only reported. The model does not enforce them.
+    // These are only reported. The model does not enforce them.
     subscription_types_enabled: policies.subscriptionTypesEnabled,
     autoSubscriptionCreationOverride: policies.autoSubscriptionCreation,
+    entryFilters: policies.entryFilters,
+    migrated: policies.migrated,
     topicDispatchRate: { [cluster]: policies.dispatchRate },
     replication_clusters: policies.replication ?? [cluster],
     properties: disk.properties.get(namespace) ?? {},

@@ -1,4 +1,5 @@
 /** The judge of messages: each cluster has a message at most once, in its own topic, with its schema, and in the order of its key. */
+import { PRODUCER_NAME } from '../actors/producer.js';
 import { schemaOf } from '../broker/schemas.js';
 import type { World } from '../world.js';
 import { missingOf, mustBeHealed, showMessages } from './copies.js';
@@ -21,6 +22,13 @@ export function* judgeMessages(world: World): Iterable<Violation> {
           entry.schemaVersion === undefined ? undefined : schemaOf(disk, topic, entry.schemaVersion)?.definition;
         if (schema !== message.schema) {
           yield { rule: 'messages: schema', text: `${payload} has ${message.schema}, but on ${name} it has ${schema}` };
+        }
+        // After a load, the broker would drop the local producer's messages up to the sequence id of this copy.
+        if (world.mix.policies.deduplication && entry.origin !== undefined && entry.producerName === PRODUCER_NAME) {
+          yield {
+            rule: 'messages: producer name',
+            text: `the copy of ${payload} on ${name} has the local producer's name`,
+          };
         }
         const line = `${topic} ${message.origin} ${message.key}`;
         const before = latest.get(line);

@@ -9,6 +9,7 @@ export type Rule =
   | 'messages: lost'
   | 'messages: given up'
   | 'messages: schema'
+  | 'messages: producer name'
   | 'commands: check changes'
   | 'commands: pause'
   | 'commands: undo'

@@ -27,7 +27,10 @@ const FEATURES = {
   tokens: { share: 0.3 },
   /** Brokers can be overloaded, and can get quotas. */
   limits: { share: 0.4 },
+  /** Only for moves. A topic that replication creates gets its attributes by default. */
   copyAttributes: { share: 0.6 },
+  /** Replication creates topics with `copyAttributes: false`. */
+  bareTopics: { share: 0.4, fits: (mix, has) => replicates(mix) && !has('copyAttributes') },
   /** `a` has policies, rights and properties that change nothing in the model. */
   attributes: { share: 0.7, fits: (mix, has) => replicates(mix) || has('copyAttributes') },
   topicPolicies: { share: 0.5 },

@@ -120,7 +120,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
       return connections.size === clusters.length ? allOperations(connections, subscriptionPrefix) : undefined;
     },
     listTopics: (namespace) => listTopics(admin, namespace),
-    retain: (topic, to, startAt) => retain(connection, topic, to, startAt),
+    retain: (topic, to, startAt, isDefault) => retain(connection, topic, to, isDefault ? undefined : startAt),
     closeTopic: (topic) => (topic instanceof PulsarTopic ? topic.close() : undefined),
     subscriptions: (topic) => pulsarSubscriptions({ cluster: name, client, admin, state, topic, subscriptionPrefix }),
     channel: (from) => statePeerChannel(from, new Map([[name, state]])),

@@ -1,6 +1,6 @@
 /** Pulsar 5.0.1 lacks these requests. The answers follow the source of its later versions. */
 import { expect, it } from 'vitest';
-import { defaultSettings, messageTtlSeconds, type Selection } from '../../../../src/core/selection/index.js';
+import { defaultSettings, type Selection } from '../../../../src/core/selection/index.js';
 import { readPolicies } from '../../../../src/pulsar/adapter/connection/index.js';
 import { PulsarAdmin } from '../../../../src/pulsar/adapter/index.js';
 import { discardRulesOf } from '../../../../src/pulsar/adapter/source/index.js';
@@ -36,8 +36,8 @@ it.each([
     topics: new Map([['t/n/*', {}]]),
     policies: new Map(),
   };
-  const policies = new Map([['a', (await readPolicies(selection, { name: 'a', admin })).policies]]);
-  const ttlOf = (name: string) => messageTtlSeconds({ ...selection, policies }, `t/n/${name}`, 'a');
+  const policies = (await readPolicies(selection, { name: 'a', admin })).policies.get('t/n');
+  const ttlOf = (name: string) => policies?.topicTtlSeconds?.[`t/n/${name}`] ?? policies?.messageTtlSeconds;
   expect(['long', 'endless', 'usual'].map(ttlOf)).toEqual(seconds);
   const unreadable = { cause: expect.stringContaining('the defaults of the brokers') };
   expect(await discardRulesOf(admin, 't/n/long', 0)).toMatchObject([{ cause }, unreadable]);

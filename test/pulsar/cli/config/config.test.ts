@@ -57,9 +57,9 @@ it('a configuration file needs only clusters and topics, and by default topics a
       ['east', 'west'],
       ['west', 'east'],
     ],
-    startAt: 'earliest',
+    startAt: undefined,
     createTopics: false,
-    copyAttributes: false,
+    copyAttributes: undefined,
     convergeLayouts: true,
     compressParts: true,
     unkeyedBatches: 'inspect',
@@ -169,9 +169,9 @@ it('with `topics: policy`, each cluster replicates a namespace to the clusters l
   expect(settingsFor(config, 'public/orders/x').directions).toEqual([['east', 'west']]);
   expect(settingsFor(config, 'public/isthmus/state').directions).toEqual([]);
   expect(watchedNamespaces(config, 'east')).toEqual(['public/orders']);
-  const ttls = (one: Config) => ['east', 'west'].map((from) => messageTtlSeconds(one, 'public/orders/x', from));
-  expect(ttls(config)).toEqual([60, 0]);
-  expect(ttls({ ...config, defaults: { ...config.defaults, messageTtlSeconds: 5 } })).toEqual([5, 5]);
+  const ttlOf = (one: Config) => messageTtlSeconds(one, 'public/orders/x');
+  expect(ttlOf(config)).toBe(0);
+  expect(ttlOf({ ...config, defaults: { ...config.defaults, messageTtlSeconds: 5 } })).toBe(5);
 });
 
 describe('a change of the file while the program runs', () => {

@@ -102,7 +102,7 @@ async function replicate(name: string, topics: readonly string[]) {
     { ...stage.a.broker, name: 'east' },
     { ...stage.b.broker, name: 'west' },
   ];
-  const defaults = { directions: 'east -> west', createTopics: false, convergeLayouts: false, messageTtlSeconds: 0 };
+  const defaults = { directions: 'east -> west', createTopics: false, convergeLayouts: false };
   const program = await ReplicatorProcess.start({ clusters, topics, name, more: { stateNamespace, defaults } });
   closers.push(() => program.stop());
   const { state } = connect(stage.b, stateNamespace);
@@ -332,12 +332,6 @@ describe.concurrent('while the program runs', () => {
     await createOnDestination(topic);
     await send(topic, 10);
     await replicated(topic, 40);
-  });
-
-  it('a topic that only a pattern selects, and that the destination lacks, gets no subscription', LONG, async () => {
-    const topic = topics.unnamed;
-    await until('the status says so', async () => (await running.problems(topic)).includes('messagesNotKept'));
-    expect([...expectOk(await stage.a.admin.subscriptions(topic)).keys()]).toEqual([]);
   });
 
   it(
