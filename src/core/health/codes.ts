@@ -140,7 +140,7 @@ export const PROBLEM_KINDS = Object.freeze({
   policyBlocks: critical('change the policy of the namespace'),
   /**
    * A migrated topic has messages from when it was a classic topic, and Pulsar may have replicated them. Its replication waits until
-   * `startAt` is set, and the source keeps its new messages.
+   * `startAt` is set, and the source keeps its messages.
    */
   historyRepeated: critical('set startAt to earliest, or to latest if Pulsar has replicated all messages'),
   /**

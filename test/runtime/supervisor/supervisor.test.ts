@@ -151,7 +151,7 @@ describe('settings', () => {
     expect(() => createSupervisor({ clusters: [a, a] }, { topics: {} })).toThrow('two clusters have the name "a"');
   });
 
-  it('policies give the directions and the time to live, and the last known ones hold while they cannot be read', async () => {
+  it('policies give the directions but no limit of age, and the last known ones hold while they cannot be read', async () => {
     const [a, b] = pair();
     let isDown = false;
     const policies = new Map([['n', { clusters: ['a', 'b'], messageTtlSeconds: 3_600 }]]);
@@ -165,7 +165,7 @@ describe('settings', () => {
     a.write('n/x', 1);
     a.write('n/x');
     await advance();
-    expect([b.copies('n/x'), obstacles()]).toEqual([1, ['cluster a: readPolicies has failed: down']]);
+    expect([b.copies('n/x'), obstacles()]).toEqual([2, ['cluster a: readPolicies has failed: down']]);
   });
 
   it('a change of the settings reads the policies again at once', async () => {

@@ -303,6 +303,7 @@ describe('a classic topic that has become scalable', () => {
     story(`run waits for startAt, and obeys ${startAt} with ${JSON.stringify(more)}`, async (a, b, program) => {
       migrate(a, b);
       await program.start({ [TOPIC]: {} }, more);
+      a.set({});
       await wait(70);
       expect([b.copied, program.problems[0]?.code]).toEqual([0, 'historyRepeated']);
       expect(await program.findings('historyRepeated', { [TOPIC]: {} })).toMatchObject([{ severity: 'fault' }]);
@@ -314,7 +315,7 @@ describe('a classic topic that has become scalable', () => {
     });
   }
 
-  story('the source keeps its new messages while run waits, until end removes them', async (a, b, program) => {
+  story('the source keeps its messages while run waits, until end removes them', async (a, b, program) => {
     migrate(a, b);
     await program.start({ [TOPIC]: {} });
     expect(a.subscriptions).toEqual(['isthmus.b.starting']);

@@ -4,7 +4,7 @@ import { systemClock } from '../../../platform/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { PulsarLayouts } from '../layout/index.js';
 import { SourceSubscription } from '../source/index.js';
-import { required, SegmentTopics, startMarkOf, storeOf, subscriptionsOf, topicRequests } from '../topic/index.js';
+import { required, SegmentTopics, storeOf, subscriptionsOf, topicRequests } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
 import { needsStartAt } from './first-start.js';
 
@@ -28,15 +28,10 @@ export async function retain(
   const layouts = new PulsarLayouts({ client, topic });
   const topics = new SegmentTopics(topic, layouts);
   const notes = cluster.state.notes(storeOf(name, cluster.name, to));
+  const source = new SourceSubscription({ client, requests, topics, subscription, notes, clock: systemClock });
   try {
-    if (startAt === undefined && (await needsStartAt(cluster, { topic: name, to }, await topics.load()))) {
-      // `startAt` applies only while the subscription does not exist, so the temporary one keeps the messages.
-      await requests.ensureSubscription(startMarkOf(subscription));
-      return true;
-    }
-    await new SourceSubscription({ client, requests, topics, subscription, notes, clock: systemClock }).created(
-      startAt,
-    );
+    const waits = startAt === undefined && (await needsStartAt(cluster, { topic: name, to }, await topics.load()));
+    await (waits ? source.keepUntilStart() : source.created(startAt));
     return true;
   } finally {
     await layouts.close();

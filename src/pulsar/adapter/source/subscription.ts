@@ -54,9 +54,26 @@ export class SourceSubscription {
     if (!exists) await this.noteMissing();
     else if (hasExpired && !isStarting) await this.noteExpired();
     if (startAt === 'latest') await this.startAtEnd();
+    else if (isStarting && !exists) await this.keepHistory(subscription);
     await this.register(checked);
     // A crash can leave the temporary subscription, and so can a split during its deletion. It would retain all entries forever.
     if (isStarting) await this.removeStartMark();
+  }
+
+  /** Keeps all messages without the subscription, because `startAt` applies only while that does not exist. */
+  async keepUntilStart(): Promise<void> {
+    await this.options.requests.ensureSubscription(this.startMark);
+    await this.keepHistory(this.startMark);
+  }
+
+  /** Subscribes at the start of the sealed segments of a migrated topic. A subscription on the topic does not reach them. */
+  private async keepHistory(subscription: string): Promise<void> {
+    const { requests, topics } = this.options;
+    if ((await topics.legacy()).length === 0) return;
+    for (const [segmentId, topic] of await topics.all('sealed')) {
+      const startsAtEnd = (await requests.isSealedEmpty?.(segmentId, subscription)) === true;
+      await this.subscribeOn(segmentId, { topic, subscription, startsAtEnd });
+    }
   }
 
   private async register(checked?: () => Promise<void>): Promise<void> {
@@ -181,7 +198,8 @@ export class SourceSubscription {
     const [exists, isStarting] = await this.lookUp();
     if (exists && !isStarting) return;
     await requests.ensureSubscription(this.startMark);
-    for (const [segmentId, topic] of await topics.all()) await this.subscribeAtEnd(segmentId, topic);
+    for (const [segmentId, topic] of await topics.all())
+      await this.subscribeOn(segmentId, { topic, subscription, startsAtEnd: true });
     await requests.ensureSubscription(subscription);
     await this.removeStartMark();
   }
@@ -199,11 +217,14 @@ export class SourceSubscription {
     await this.options.requests.deleteSubscription(this.startMark, await this.options.topics.legacy());
   }
 
-  /** Creates the subscription at the end of a segment. If it already exists there, it keeps its position. */
-  private async subscribeAtEnd(segmentId: number, topic: string): Promise<void> {
-    const { client, subscription } = this.options;
+  /** Creates a subscription on a segment. If it already exists there, it keeps its position. */
+  private async subscribeOn(
+    segmentId: number,
+    place: { topic: string; subscription: string; startsAtEnd: boolean },
+  ): Promise<void> {
+    const { client } = this.options;
     const events = { onEntry: () => undefined, onClosed: () => undefined };
-    const result = await client.subscribe({ topic, subscription, durable: true, startsAtEnd: true }, events);
+    const result = await client.subscribe({ ...place, durable: true }, events);
     if (result.type === 'subscribed') return result.consumer.close();
     const isLocked = result.type === 'refused' && result.code === SERVER_ERROR.consumerBusy;
     if (!isLocked) throw new Error(`segment ${segmentId}: ${reasonOf(result)}`);

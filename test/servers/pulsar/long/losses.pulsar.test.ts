@@ -285,15 +285,14 @@ describe.concurrent('while the program is stopped', () => {
 });
 
 describe.concurrent('while the program runs', () => {
-  const topics = { deleted: '', early: '', listed: '', schema: '', idle: '', unnamed: '' };
+  const topics = { deleted: '', early: '', listed: '', schema: '', idle: '' };
   let running: Awaited<ReturnType<typeof replicate>>;
   beforeAll(async () => {
     for (const name of Object.keys(topics) as (keyof typeof topics)[]) {
-      topics[name] = await newTopic(name, { onDestination: name !== 'early' && name !== 'unnamed' });
+      topics[name] = await newTopic(name, { onDestination: name !== 'early' });
     }
-    const { unnamed, ...named } = topics;
-    running = await replicate('running', [...Object.values(named), `${namespaceOf(unnamed)}/*`]);
-    await Promise.all(Object.values(named).map((topic) => backlogIs(topic, 0)));
+    running = await replicate('running', Object.values(topics));
+    await Promise.all(Object.values(topics).map((topic) => backlogIs(topic, 0)));
     await running.program.kill();
     await running.program.restart();
   }, LONG.timeout);

@@ -55,16 +55,17 @@ it('a history whose copies are deleted is not delivered again, and a failover is
   }
 
   const [stateNamespace, synced] = ['public/state-take-over', { subscriptions: [APP], active: 'a' }];
-  const check = async (defaults: object) => {
+  const check = async (defaults: object, code = 0) => {
     const ended = await ReplicatorProcess.run(
       { clusters, topics: [topic], more: { stateNamespace, defaults } },
       'check',
     );
-    expect(ended.code, ended.output).toBe(0);
+    expect(ended.code, ended.output).toBe(code);
     return ended.output;
   };
-  expect(await check({})).toMatch(/from a to b: its legacy segments have messages/);
-  expect(await check({})).toMatch(/isthmus switches off the merges/);
+  expect(await check({}, 1)).toMatch(/from a to b: replication waits for the setting startAt/);
+  expect(await check({ startAt: 'earliest' })).toMatch(/from a to b: its legacy segments have messages/);
+  expect(await check({ startAt: 'earliest' })).toMatch(/isthmus switches off the merges/);
   expect(await check({ startAt: 'latest' })).not.toContain('legacy');
   const replicator = await stage.replicate(topic, { stateNamespace, defaults: { startAt: 'latest' } });
   await replicator.until(
