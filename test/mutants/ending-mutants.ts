@@ -41,7 +41,7 @@ export const ENDING_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'ending: check is silent about the history of a migrated topic',
     file: 'pulsar/adapter/check/legacy-history.ts',
-    from: "startAt === 'earliest';",
+    from: "startAt !== 'latest';",
     to: 'false;',
     test: CHECK,
     title: 'has a history',

@@ -15,6 +15,7 @@ import {
   restamp,
   SOURCE_POSITION_PROPERTY,
   verifyChecksum,
+  withProducerName,
 } from '../../../src/modules/entry/index.js';
 import { codecs } from '../../support/codecs.js';
 import { arbAnyEntry, frameEntry, type RawField, rawField, splitFields } from '../../support/entries.js';
@@ -335,3 +336,27 @@ function minimal(...fields: readonly Uint8Array[]): Uint8Array {
 function property(name: string, value: string): Uint8Array {
   return rawField(Outer.properties, Buffer.concat([rawField(1, name), rawField(2, value)]));
 }
+
+describe('withProducerName', () => {
+  it('a renamed copy has the same payload, the same other fields and an equally valid checksum', () => {
+    fc.assert(
+      fc.property(
+        fc.constantFrom(...RESTAMPS),
+        fc.string({ unit: 'grapheme', maxLength: 200 }),
+        ({ source }, suffix) => {
+          const copy = restamp(parseEntry(fixtureBytes(source)), STAMP);
+          const before = parseEntry(joinBuffers(copy));
+          const producerName = before.metadata.producerName + suffix;
+          for (const buffers of [copy, { head: before.bytes, payload: new Uint8Array(0) }]) {
+            const after = parseEntry(
+              joinBuffers(withProducerName(buffers, (metadata) => metadata.producerName + suffix)),
+            );
+            expect(outerOf(after.metadata)).toEqual({ ...outerOf(before.metadata), producerName });
+            expect(Buffer.compare(after.payload, before.payload)).toBe(0);
+            expect(verifyChecksum(after)).toBe(verifyChecksum(before));
+          }
+        },
+      ),
+    );
+  });
+});

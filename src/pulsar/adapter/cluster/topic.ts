@@ -22,7 +22,7 @@ import {
   startAtFinding,
 } from '../connection/index.js';
 import { PulsarLayouts, PulsarScaling, pulsarHost, stopAutomaticMerges } from '../layout/index.js';
-import { directionNames, SegmentTopics, subscriptionsOf } from '../topic/index.js';
+import { directionNames, SegmentTopics, storeOf, subscriptionsOf } from '../topic/index.js';
 
 export class PulsarTopic implements SupervisedTopic {
   readonly scaling: PulsarScaling;
@@ -62,6 +62,8 @@ export class PulsarTopic implements SupervisedTopic {
 
   async checkStart(to: string): Promise<readonly Finding[]> {
     const place = { topic: this.name, from: this.cluster.name, to };
+    // A direction that has begun need not wait for the layout.
+    if (this.cluster.state.notes(storeOf(place.topic, place.from, to)).hasAny) return [];
     const layout = await new SegmentTopics(this.topic, this.layouts).load();
     return (await needsStartAt(this.cluster, place, layout)) ? [startAtFinding(place)] : [];
   }

@@ -50,6 +50,11 @@ export class StateNotes {
     return new StateCauses(this.store, this.log, this.fold);
   }
 
+  /** True if this process has already read a note. Needs no round trip. */
+  get hasAny(): boolean {
+    return this.known().length > 0;
+  }
+
   async load(): Promise<SourceNotes> {
     const syncing = this.log.sync().finally(() => {
       if (this.syncing === syncing) this.syncing = undefined;

@@ -196,6 +196,8 @@ it('without createTopics, nothing is created; isthmus check reports what would b
     );
     await sleep(3_000);
     expect(await replicator.stop()).toBe(0);
+    // The source has got the subscription that keeps its messages.
+    proxies[0]?.requests.splice(0);
     for (const createTopics of [true, false]) {
       const { code, output } = await ReplicatorProcess.run(settings(createTopics), 'check');
       expect(code).toBe(0);

@@ -91,13 +91,14 @@ describe('a topic that Pulsar has migrated in place', () => {
 
   it('check warns of the direction that has a history, until its replication has begun', () =>
     onMigrated(3, async (stage) => {
-      expect(await check(stage, TOPIC)).toContain(WARNING);
-      expect(await check(stage, TOPIC)).not.toContain('from b to a');
-      stage.program('one', { topics: { [TOPIC]: {} } });
+      const settings = { startAt: 'earliest' } as const;
+      expect(await check(stage, TOPIC, settings)).toContain(WARNING);
+      expect(await check(stage, TOPIC, settings)).not.toContain('from b to a');
+      stage.program('one', { topics: { [TOPIC]: settings } });
       await pass(20_000);
       // The subscription of a drained segment can expire.
       stage.topic('a', 1).unsubscribe('isthmus.b');
-      expect(await check(stage, TOPIC)).not.toContain('legacy');
+      expect(await check(stage, TOPIC)).not.toContain('historyRepeated');
     }));
 
   it.each([
@@ -105,7 +106,7 @@ describe('a topic that Pulsar has migrated in place', () => {
     ['replication starts at the end', 3, { startAt: 'latest' }],
     ['only the other cluster sends', 3, { directions: ['b -> a'] }],
   ])('check does not warn if %s', (_, messages, settings) =>
-    onMigrated(messages, async (stage) => expect(await check(stage, TOPIC, settings)).not.toContain('legacy')),
+    onMigrated(messages, async (stage) => expect(await check(stage, TOPIC, settings)).not.toContain('historyRepeated')),
   );
 
   it('check warns despite startAt if an earlier run has left its subscription', () =>
