@@ -3,12 +3,12 @@ import { countRoundTrips, requestsOfIdleTopic, SITUATIONS } from './round-trips.
 
 /** The tables in docs/internals/round-trips.md have the same counts. */
 it.for([
-  ['a first start', 28, 17],
-  ['a restart', 21, 15],
-  ['a restart after a crash', 24, 15],
-  ['a takeover', 14, 9],
+  ['a first start', 28, 16],
+  ['a restart', 22, 14],
+  ['a restart after a crash', 26, 14],
+  ['a takeover', 14, 8],
   ['a split', 19, 29],
-  ['a waking', 13, 9],
+  ['a waking', 13, 8],
 ] as const)(
   '%s takes at most %i round trips and %i admin requests until the first copy',
   async ([name, most, requests]) => {

@@ -351,7 +351,7 @@ describe('withProducerName', () => {
             const after = parseEntry(
               joinBuffers(withProducerName(buffers, (metadata) => metadata.producerName + suffix)),
             );
-            expect(outerOf(after.metadata)).toEqual({ ...outerOf(before.metadata), producerName });
+            expect(outerOf(after.metadata)).toEqual({ ...outerOf(before.metadata), producer_name: producerName });
             expect(Buffer.compare(after.payload, before.payload)).toBe(0);
             expect(verifyChecksum(after)).toBe(verifyChecksum(before));
           }

@@ -5,6 +5,7 @@ import { DONE, failure, type Handler, ofNamespace, ok, type Route, route } from 
 import { topicStatistics } from './statistics.js';
 
 const SETTINGS = {
+  brokerDeduplicationEnabled: 'false',
   ...{ ttlDurationDefaultInSeconds: '0', subscriptionExpirationTimeMinutes: '0' },
   ...{ maxPublishRatePerTopicInMessages: '0', maxPublishRatePerTopicInBytes: '0' },
   ...{ maxProducersPerTopic: '0', maxConsumersPerTopic: '0', transactionCoordinatorEnabled: 'false' },

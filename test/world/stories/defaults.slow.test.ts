@@ -15,7 +15,7 @@ import { furnish } from '../plan/furnish.js';
 import { NAMESPACE } from '../plan/mix.js';
 import { PLAIN, TOPIC } from '../plan/plain.js';
 import { wait } from '../scalable-stage.js';
-import { connectTo } from './command-line.js';
+import { connectTo, failRequests } from './command-line.js';
 
 const PATTERN = `${NAMESPACE}/*`;
 const RETENTION = { retention: { retentionTimeInMinutes: 60, retentionSizeInMB: -1 } };
@@ -253,6 +253,16 @@ describe('the producer name of a copy', () => {
     await wait(10);
     await program.run(`verify ${TOPIC} --repair --yes`, { [TOPIC]: {} });
     expect([b.copied, namesOn(b)]).toEqual([4, ['shop@a']]);
+  });
+
+  story('a copy gets the other name if the default of the brokers cannot be read', async (a, b, program) => {
+    b.set({});
+    failRequests(b.broker, (path) => path.endsWith('configuration/runtime'), 403);
+    for (const site of [a, b]) site.create();
+    a.send(1);
+    await program.start({ [TOPIC]: {} });
+    expect(namesOn(b)).toEqual(['shop@a']);
+    expect(await program.findings('defaultChanged', { [TOPIC]: {} })).toMatchObject([{ place: { cluster: 'b' } }]);
   });
 
   story('a move keeps the name', async (a, b, program) => {

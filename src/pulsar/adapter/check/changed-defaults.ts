@@ -3,6 +3,8 @@ import { placeText } from '../../../core/health/index.js';
 import { namespaceOf, type Selection, settingsFor } from '../../../core/selection/index.js';
 import { orUndefined } from '../../../platform/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
+import { deduplicationOf } from '../topic/index.js';
+import { each } from './each.js';
 import { storedDirections } from './stored-directions.js';
 import type { ClusterSurvey } from './survey.js';
 
@@ -11,6 +13,12 @@ type Note = Pick<PlacedFinding, 'what' | 'remedy'>;
 const CREATED_TOPICS: Note = {
   what: 'since 0.13.0, a topic that isthmus creates gets the subscriptions and policies of its source. Those subscriptions keep their messages until they are consumed or synced',
   remedy: 'write copyAttributes: true to confirm that, or copyAttributes: false for a topic without subscriptions',
+};
+
+const PRODUCER_NAMES: Note = {
+  what: 'since 0.13.0, a copy has the producer name NAME@SOURCE, unless the role can read that the brokers do not deduplicate',
+  remedy:
+    'if a consumer reads the producer name, let it accept that suffix. Or set deduplication to false in the namespace, and name the layoutToken of a tenant admin',
 };
 
 const oldMessages = (seconds: number): Note => ({
@@ -24,7 +32,7 @@ const keptMessages = (to: string): Note => ({
 });
 
 export async function changedDefaults(found: ClusterSurvey): Promise<readonly PlacedFinding[]> {
-  const findings = affected(found);
+  const findings = [...affected(found), ...(await renaming(found))];
   if (findings.length === 0) return [];
   // Other checks report a state topic that cannot be read.
   const stored = await Promise.all(
@@ -52,6 +60,19 @@ function affected({ selection, selected, listed, clusters }: ClusterSurvey): rea
       });
   });
   return [...ofEntries, ...ofDirections];
+}
+
+/** The policies of a namespace that is known to deduplicate have advice of their own. */
+async function renaming({ selection, selected, clusters }: ClusterSurvey): Promise<readonly PlacedFinding[]> {
+  return each(clusters.values(), ({ name: cluster, admin }) => {
+    const copied = selected.filter((topic) =>
+      settingsFor(selection, topic).directions.some(([, to]) => to === cluster),
+    );
+    return each(new Set(copied.map(namespaceOf)), async (namespace) => {
+      const read = await deduplicationOf(admin, namespace);
+      return read.type === 'ok' && read.value === 'unknown' ? [advice({ cluster, namespace }, PRODUCER_NAMES)] : [];
+    });
+  });
 }
 
 function timeToLiveOn({ policies }: Selection, cluster: string, topic: string): number {

@@ -156,7 +156,7 @@ function* copies(rules: NamespaceRules, sources: NamespaceUse['sources']): Itera
   }
   if (rules.deduplicates) {
     yield limits(
-      'the brokers deduplicate by producer name, so since 0.13.0 a copy has the producer name NAME@SOURCE',
+      'the brokers deduplicate by producer name, so a copy has the producer name NAME@SOURCE',
       'if a consumer reads the producer name of a message, let it accept that suffix',
     );
   }

@@ -9,7 +9,7 @@ import type { Clock } from '../../../ports/index.js';
 /** The added bytes come out of the reserve below the broker's size limit, so only the start of a long cluster name is used. */
 const MAX_CLUSTER_LENGTH = 64;
 /** While copies are sent, the topic is asked again after this time, because an operator can enable deduplication. */
-const KNOWN_MS = 60_000;
+const KNOWN_MS = 30_000;
 
 export function renamedCopy(copy: EntryBuffers): EntryBuffers {
   try {
@@ -32,7 +32,7 @@ export class CopyNames {
 
   constructor(
     private readonly clock: Clock,
-    /** Says whether the broker of a segment deduplicates. */
+    /** Resolves to false if the broker of a segment is known not to deduplicate. */
     private readonly ask: (segmentId: number) => Promise<boolean>,
   ) {}
 

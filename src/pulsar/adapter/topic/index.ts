@@ -1,4 +1,6 @@
 /** The names, admin requests and schemas of a topic. Its source, its destination and its subscriptions share them. */
+
+export { deduplicationOf } from './deduplication.js';
 export {
   checkSubscriptionNames,
   type DirectionNames,

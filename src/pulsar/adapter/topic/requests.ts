@@ -1,5 +1,6 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
 
+import { namespaceOf } from '../../../core/selection/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { allEnded, backgroundTimer, RETRY, retry } from '../../../platform/index.js';
 import {
@@ -12,6 +13,7 @@ import {
   objectOf,
   type PulsarAdmin,
   partitionIn,
+  plainName,
   restoreAndSubscribe,
   restoreSegments,
   subscriptionsOf,
@@ -19,6 +21,7 @@ import {
   unreportedOf,
   wouldBlock,
 } from '../admin/index.js';
+import { deduplicationOf } from './deduplication.js';
 
 /** The admin REST operations on one topic. If a promise rejects, the operation may or may not have taken effect. */
 export interface TopicRequests {
@@ -62,7 +65,7 @@ export interface TopicRequests {
    * segment is in that state and still active. Returns false if the segment already has the subscription `name`.
    */
   isSealedEmpty?(segmentId: number, name?: string): Promise<boolean>;
-  /** @internal False if the broker of a segment shows that it does not deduplicate. */
+  /** @internal False only if the broker of a segment is known not to deduplicate. */
   deduplicates?(segmentId: number): Promise<boolean>;
   /** Waits while a subscription is known to be idle on the Pulsar topics that store the segments, see `EntrySource.whileIdle`. */
   whileIdle?(name: string, segmentTopics: readonly string[], signal: AbortSignal): Promise<void>;
@@ -148,7 +151,8 @@ function classicRequests(admin: PulsarAdmin, topic: string): KindRequests {
   return {
     async deduplicates(segmentId) {
       const partition = (await partitions()).find((one) => one.segmentId === segmentId);
-      return mayDeduplicate(await admin.persistentStats(partition?.legacyTopicName ?? topic));
+      const statistics = required(await admin.persistentStats(partition?.legacyTopicName ?? topic), 'the statistics');
+      return objectOf(statistics).deduplicationStatus !== 'Disabled';
     },
     async ensureSubscription(name) {
       const known = required(await admin.subscriptions(topic), 'the statistics').get(name);
@@ -181,8 +185,10 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
     async ensureSubscription(name) {
       required(await restoreAndSubscribe(admin, topic, name), `subscription ${name}`);
     },
-    deduplicates: async (segmentId) =>
-      mayDeduplicate(await admin.readTopic(topic, `/segments/${segmentId}/stats`, objectOf)),
+    async deduplicates() {
+      const namespace = namespaceOf(plainName(topic));
+      return required(await deduplicationOf(admin, namespace), `the policies of ${namespace}`) !== false;
+    },
     // The statistics of the topic do not list the consumers of single segments.
     async hasConsumers(name) {
       const layout = await admin.scalableLayout(topic);
@@ -214,11 +220,6 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
       return segment?.state === 'active' ? required(blockingSegment(segmentId), topic) : blocks();
     },
   };
-}
-
-/** The statistics show the policy and the default of the brokers together, and need no right to read either. */
-function mayDeduplicate(statistics: AdminResult<unknown>): boolean {
-  return objectOf(required(statistics, 'the statistics')).deduplicationStatus !== 'Disabled';
 }
 
 /** `topic` is a scalable topic, or the partition itself. */
