@@ -52,7 +52,8 @@ class Site {
   /** Sends batches of this size. */
   send(count: number, size = 1, topic = this.segments.find((one) => !one.isTerminated)): void {
     for (let i = 0; i < count; i++) {
-      const batch = Array.from({ length: size }, () => ({ key: `k${++this.sent}`, payload: `m${this.sent}` }));
+      const next = () => ({ key: `k${++this.sent}`, payload: `m${this.sent}` });
+      const batch = [next(), ...Array.from({ length: size - 1 }, next)] as const;
       const outer = { producerName: 'shop', sequenceId: this.sent, publishedAtMs: Date.now() };
       topic?.append(readEntry(writeEntry(outer, batch, false)));
     }
