@@ -417,7 +417,8 @@ it('isthmus verify finds removed, doubled and swapped copies, says what cannot b
   const state = connect('one').get('b') as StateTopic;
   const cursor = { session: 1, settled, drained: false, skipped: [skipped.sourcePosition], checkpoints: new Map() };
   await state.cursors(storeOf(TOPIC, 'a', 'b')).write(new Map([[0, cursor]]));
-  const verified = (repair = false) => called(topics, `verify ${TOPIC}${repair ? ' --repair' : ''}`);
+  const config = configOf({ [TOPIC]: { directions: 'a -> b', messageTtlSeconds: 3_600 } });
+  const verified = (repair = false) => called(topics, `verify ${TOPIC}${repair ? ' --repair' : ''}`, { config });
 
   // Entry 1 is removed, entry 2 is doubled, and entries 3 and 4 are swapped.
   const copies = [0, 2, 2, 4, 3, 5].map((index) => copy(entries[index] as ReturnType<typeof write>));
