@@ -83,8 +83,9 @@ export interface SupervisedCluster {
   /**
    * Makes the cluster keep the messages of a topic for the cluster `to`, although replication cannot start yet. Changes nothing if
    * they are kept already. Returns false if the cluster lacks the topic. Not needed if only `prune` deletes messages.
+   * `isDefault` is true if the settings have no `startAt`.
    */
-  retain?(topic: string, to: string, startAt: TopicSettings['startAt']): Promise<boolean>;
+  retain?(topic: string, to: string, startAt: 'earliest' | 'latest', isDefault?: boolean): Promise<boolean>;
   /**
    * Needed for moves from this cluster. Checks both topics, and creates the destination. Returns faults, and changes nothing, if
    * the move cannot begin or go on; the call is then repeated.
@@ -144,6 +145,8 @@ export interface SupervisedTopic {
    * `nearCluster` is the supervisor's option of that name.
    */
   connect?(destination: SupervisedTopic, notify: Notify, nearCluster?: string): Promise<DirectionConnection>;
+  /** @internal Asked before `connect` if `startAt` is not set. With a fault, the direction waits, and the call is repeated. */
+  checkStart?(to: string): Promise<readonly Finding[]>;
   /**
    * Returns the number of entries that each segment keeps for a destination, by segment id. Needed to measure the lag of a direction
    * whose replicator cannot start. If the topic has no subscription for that destination, it is empty or rejects.

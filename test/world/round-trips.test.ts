@@ -4,8 +4,8 @@ import { countRoundTrips, requestsOfIdleTopic, SITUATIONS } from './round-trips.
 /** The tables in docs/internals/round-trips.md have the same counts. */
 it.for([
   ['a first start', 28, 16],
-  ['a restart', 21, 14],
-  ['a restart after a crash', 24, 14],
+  ['a restart', 22, 14],
+  ['a restart after a crash', 26, 14],
   ['a takeover', 14, 8],
   ['a split', 19, 29],
   ['a waking', 13, 8],

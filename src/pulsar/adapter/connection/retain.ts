@@ -6,13 +6,14 @@ import { PulsarLayouts } from '../layout/index.js';
 import { SourceSubscription } from '../source/index.js';
 import { required, SegmentTopics, storeOf, subscriptionsOf, topicRequests } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';
+import { needsStartAt } from './first-start.js';
 
 /** See `SupervisedCluster.retain`. `name` is `tenant/namespace/name`. */
 export async function retain(
   cluster: PulsarConnection,
   name: string,
   to: string,
-  startAt: 'earliest' | 'latest',
+  startAt: 'earliest' | 'latest' | undefined,
 ): Promise<boolean> {
   const { client, admin } = cluster;
   const topic = `topic://${name}`;
@@ -27,10 +28,10 @@ export async function retain(
   const layouts = new PulsarLayouts({ client, topic });
   const topics = new SegmentTopics(topic, layouts);
   const notes = cluster.state.notes(storeOf(name, cluster.name, to));
+  const source = new SourceSubscription({ client, requests, topics, subscription, notes, clock: systemClock });
   try {
-    await new SourceSubscription({ client, requests, topics, subscription, notes, clock: systemClock }).created(
-      startAt,
-    );
+    const waits = startAt === undefined && (await needsStartAt(cluster, { topic: name, to }, await topics.load()));
+    await (waits ? source.keepUntilStart() : source.created(startAt));
     return true;
   } finally {
     await layouts.close();

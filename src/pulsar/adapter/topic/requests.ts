@@ -1,5 +1,6 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
 
+import { namespaceOf } from '../../../core/selection/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { allEnded, backgroundTimer, RETRY, retry } from '../../../platform/index.js';
 import {
@@ -12,6 +13,7 @@ import {
   objectOf,
   type PulsarAdmin,
   partitionIn,
+  plainName,
   restoreAndSubscribe,
   restoreSegments,
   subscriptionsOf,
@@ -19,6 +21,7 @@ import {
   unreportedOf,
   wouldBlock,
 } from '../admin/index.js';
+import { deduplicationOf } from './deduplication.js';
 
 /** The admin REST operations on one topic. If a promise rejects, the operation may or may not have taken effect. */
 export interface TopicRequests {
@@ -62,6 +65,8 @@ export interface TopicRequests {
    * segment is in that state and still active. Returns false if the segment already has the subscription `name`.
    */
   isSealedEmpty?(segmentId: number, name?: string): Promise<boolean>;
+  /** @internal False only if the broker of a segment is known not to deduplicate. */
+  deduplicates?(segmentId: number): Promise<boolean>;
   /** Waits while a subscription is known to be idle on the Pulsar topics that store the segments, see `EntrySource.whileIdle`. */
   whileIdle?(name: string, segmentTopics: readonly string[], signal: AbortSignal): Promise<void>;
 }
@@ -144,6 +149,11 @@ type KindRequests = Omit<
 function classicRequests(admin: PulsarAdmin, topic: string): KindRequests {
   const partitions = async () => required(await admin.layout(topic), `the partitions of ${topic}`).active;
   return {
+    async deduplicates(segmentId) {
+      const partition = (await partitions()).find((one) => one.segmentId === segmentId);
+      const statistics = required(await admin.persistentStats(partition?.legacyTopicName ?? topic), 'the statistics');
+      return objectOf(statistics).deduplicationStatus !== 'Disabled';
+    },
     async ensureSubscription(name) {
       const known = required(await admin.subscriptions(topic), 'the statistics').get(name);
       if (known !== undefined && known.uncovered.length + known.unavailable.length === 0) return;
@@ -174,6 +184,10 @@ function scalableRequests(admin: PulsarAdmin, topic: string): KindRequests {
     restore: async () => void required(await restoreSegments(admin, topic), `the segments of ${topic}`),
     async ensureSubscription(name) {
       required(await restoreAndSubscribe(admin, topic, name), `subscription ${name}`);
+    },
+    async deduplicates() {
+      const namespace = namespaceOf(plainName(topic));
+      return required(await deduplicationOf(admin, namespace), `the policies of ${namespace}`) !== false;
     },
     // The statistics of the topic do not list the consumers of single segments.
     async hasConsumers(name) {

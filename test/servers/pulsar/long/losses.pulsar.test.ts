@@ -102,7 +102,7 @@ async function replicate(name: string, topics: readonly string[]) {
     { ...stage.a.broker, name: 'east' },
     { ...stage.b.broker, name: 'west' },
   ];
-  const defaults = { directions: 'east -> west', createTopics: false, convergeLayouts: false, messageTtlSeconds: 0 };
+  const defaults = { directions: 'east -> west', createTopics: false, convergeLayouts: false };
   const program = await ReplicatorProcess.start({ clusters, topics, name, more: { stateNamespace, defaults } });
   closers.push(() => program.stop());
   const { state } = connect(stage.b, stateNamespace);
@@ -285,15 +285,14 @@ describe.concurrent('while the program is stopped', () => {
 });
 
 describe.concurrent('while the program runs', () => {
-  const topics = { deleted: '', early: '', listed: '', schema: '', idle: '', unnamed: '' };
+  const topics = { deleted: '', early: '', listed: '', schema: '', idle: '' };
   let running: Awaited<ReturnType<typeof replicate>>;
   beforeAll(async () => {
     for (const name of Object.keys(topics) as (keyof typeof topics)[]) {
-      topics[name] = await newTopic(name, { onDestination: name !== 'early' && name !== 'unnamed' });
+      topics[name] = await newTopic(name, { onDestination: name !== 'early' });
     }
-    const { unnamed, ...named } = topics;
-    running = await replicate('running', [...Object.values(named), `${namespaceOf(unnamed)}/*`]);
-    await Promise.all(Object.values(named).map((topic) => backlogIs(topic, 0)));
+    running = await replicate('running', Object.values(topics));
+    await Promise.all(Object.values(topics).map((topic) => backlogIs(topic, 0)));
     await running.program.kill();
     await running.program.restart();
   }, LONG.timeout);
@@ -332,12 +331,6 @@ describe.concurrent('while the program runs', () => {
     await createOnDestination(topic);
     await send(topic, 10);
     await replicated(topic, 40);
-  });
-
-  it('a topic that only a pattern selects, and that the destination lacks, gets no subscription', LONG, async () => {
-    const topic = topics.unnamed;
-    await until('the status says so', async () => (await running.problems(topic)).includes('messagesNotKept'));
-    expect([...expectOk(await stage.a.admin.subscriptions(topic)).keys()]).toEqual([]);
   });
 
   it(
