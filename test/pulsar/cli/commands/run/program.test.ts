@@ -48,6 +48,7 @@ async function clusterOf(
     stateTopic: STATE,
     lockTopic: LOCK,
     brokerName: async () => name,
+    keepApartFrom: () => undefined,
     close,
   } as Partial<Cluster> as Cluster;
 }
