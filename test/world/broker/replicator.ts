@@ -30,6 +30,8 @@ interface Link {
 }
 
 export class Replicator {
+  /** The positions that it has sent, in their order and with each retry. */
+  readonly sent: Position[] = [];
   private link: Link | undefined;
   /** The last entry that was read. A new connection begins at the cursor, so all copies without a receipt are sent again. */
   private read: Position = 0;
@@ -153,6 +155,7 @@ export class Replicator {
       return subscription.acknowledge(position, BY_EXPIRY);
     const schema = schemaVersion === undefined ? undefined : schemaOf(broker.disk, topic.name, schemaVersion);
     const stamp = broker.settings.olderVersion === '3.0.7' ? undefined : position;
+    this.sent.push(position);
     this.unanswered.set(position, broker.loop.nowMs);
     link.out.send(() => {
       if (link.there === undefined) return;

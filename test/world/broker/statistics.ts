@@ -123,6 +123,7 @@ function replicationStatistics({ subscriptions, replication, ownInflow, broker }
       remoteOf(name),
       {
         replicationBacklog: backlog,
+        msgOutCount: replication.replicators.get(remoteOf(name))?.sent.length ?? 0,
         msgThroughputOut: ownInflow.rates(broker.loop.nowMs).msgThroughputIn,
         replicationDelayInSeconds: replication.replicators.get(remoteOf(name))?.delaySeconds ?? 0,
         connected: replication.replicators.get(remoteOf(name))?.isConnected === true,

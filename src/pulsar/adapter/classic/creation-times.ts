@@ -4,7 +4,7 @@
  */
 import type { ClassicPartition } from '../../classic/ports/index.js';
 import { objectOf, type PulsarAdmin } from '../admin/index.js';
-import { subscriptionOfCursor } from '../subscriptions/index.js';
+import { REPLICATOR, subscriptionOfCursor } from '../subscriptions/index.js';
 import { required } from '../topic/index.js';
 
 interface Known {
@@ -30,7 +30,7 @@ export class CreationTimes {
     partition: string,
     oldestLedger: bigint,
     statistics: unknown,
-  ): Pick<ClassicPartition, 'createdAtMs' | 'subscribedAtMs'> {
+  ): Pick<ClassicPartition, 'createdAtMs' | 'subscribedAtMs' | 'replicatingSinceMs'> {
     const cursors = Object.entries(objectOf(objectOf(statistics).cursors));
     const opened = new Map(
       cursors.map(([name, one]) => [subscriptionOfCursor(name), objectOf(one).lastLedgerSwitchTimestamp]),
@@ -42,10 +42,12 @@ export class CreationTimes {
       this.known.set(partition, known);
       return known;
     };
+    const subscribedAtMs = async (name: string) =>
+      (await current((known) => known.opened.get(name) === opened.get(name))).subscribedAtMs.get(name);
     return {
       createdAtMs: async () => (await current((known) => known.oldestLedger === oldestLedger)).atMs,
-      subscribedAtMs: async (name) =>
-        (await current((known) => known.opened.get(name) === opened.get(name))).subscribedAtMs.get(name),
+      subscribedAtMs,
+      replicatingSinceMs: (cluster) => subscribedAtMs(REPLICATOR + cluster),
     };
   }
 

@@ -14,6 +14,7 @@ import {
   objectOf,
   persistentPath,
   quotaOf,
+  reader,
   subscriptionInPath,
   TOO_LARGE,
   withOmitted,
@@ -40,6 +41,10 @@ const SUBSCRIPTION = z.object({
   replicated: z.boolean().catch(false),
   isReplicated: z.boolean().catch(false),
   subscriptionProperties: z.record(z.string(), z.string()).nullish(),
+});
+
+const SENDS = z.object({
+  replication: z.record(z.string(), z.object({ msgOutCount: z.number().optional() })).nullish(),
 });
 
 type OnOmitted = Parameters<FollowedTopic['partitions']>[0];
@@ -100,6 +105,12 @@ export class PulsarFollowedTopic implements FollowedTopic {
         ? new Map([[0, required(await read(0), this.cluster)]])
         : required(await withOmitted(reported, read, onOmitted), this.cluster);
     return new Map(Array.from(all, ([id, one]) => this.partitionOf(id, one)));
+  }
+
+  async sendsTo(partition: number, cluster: string): Promise<number | undefined> {
+    const path = `${persistentPath(this.nameOf(partition))}/stats?subscriptionBacklogSize=false&excludeConsumers=true`;
+    const { replication } = required(await this.options.admin.read(path, reader(SENDS)), this.cluster);
+    return replication?.[cluster]?.msgOutCount;
   }
 
   read(...[partition, range, visit, signal]: Parameters<FollowedTopic['read']>): Promise<void> {
@@ -196,8 +207,8 @@ export class PulsarFollowedTopic implements FollowedTopic {
 
   private partitionOf(partition: number, statistics: unknown): readonly [number, ClassicPartition] {
     const [cursors, progress] = [parseCursors(statistics), parseProgress(statistics)];
-    const { createdAtMs, subscribedAtMs } = this.created.of(this.nameOf(partition), progress.oldestLedger, statistics);
-    return [partition, { createdAtMs, subscribedAtMs, ...cursors, ...progress }];
+    const times = this.created.of(this.nameOf(partition), progress.oldestLedger, statistics);
+    return [partition, { ...times, ...cursors, ...progress }];
   }
 
   private nameOf(partition: number): string {

@@ -1,12 +1,13 @@
 /** The properties that isthmus stores with the subscription of a standby. */
 import { z } from 'zod';
 import { entryKey, parseSourcePosition } from '../../../modules/entry/index.js';
-import type { Role, Stored } from '../../classic/decide/index.js';
+import type { Role, SendCount, Stored } from '../../classic/decide/index.js';
 
 const ROLE = 'isthmus.role';
+const SENDS = 'isthmus.sends';
 const MARKS = ['forgotten', 'lost'] as const;
 /** Version 0.5.0 has stored `isthmus.unproven`. The next write drops it. */
-const OWN = [ROLE, 'isthmus.unproven', ...MARKS.map((mark) => `isthmus.${mark}`)];
+const OWN = [ROLE, SENDS, 'isthmus.unproven', ...MARKS.map((mark) => `isthmus.${mark}`)];
 /** A broker keeps these itself, for example for delayed messages, and refuses a write that has one. */
 const RESERVED = '#pulsar.internal.';
 const VERSION = 1;
@@ -28,6 +29,15 @@ const STORED_ROLE = z.object({
   replaced: z.object({ cluster: z.string(), by: z.enum(['mirror', 'unsynced']).optional() }).optional(),
 });
 
+const STORED_SENDS = z.object({
+  version: z.literal(VERSION),
+  cluster: z.string(),
+  to: z.string(),
+  sends: z.number(),
+  ledgerId: z.coerce.bigint(),
+  entries: z.coerce.bigint(),
+});
+
 export function parseStored(cluster: string, all: Readonly<Record<string, string>>): Stored {
   const others = Object.entries(all).filter(([key]) => !OWN.includes(key) && !key.startsWith(RESERVED));
   const marks = MARKS.map((mark) => [mark, all[`isthmus.${mark}`]] as const);
@@ -36,6 +46,7 @@ export function parseStored(cluster: string, all: Readonly<Record<string, string
     marks: Object.fromEntries(
       marks.flatMap(([mark, text]) => (text === undefined ? [] : [[mark, parseSourcePosition(text)]])),
     ),
+    sendCount: parseSendCount(cluster, all[SENDS]),
     properties: others.length > 0 ? Object.fromEntries(others) : undefined,
   };
 }
@@ -51,11 +62,27 @@ function parseRole(here: string, text: string | undefined): Role | undefined {
   }
 }
 
-export function propertiesOf(cluster: string, { role, marks, properties }: Stored): object {
+/** Likewise. Without a count, the follower compares the sends since the topic was loaded. */
+function parseSendCount(here: string, text: string | undefined): SendCount | undefined {
+  if (text === undefined) return undefined;
+  try {
+    const { version: _, cluster, ...count } = STORED_SENDS.parse(JSON.parse(text));
+    return cluster === here ? count : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function formatSendCount(cluster: string, { to, sends, ledgerId, entries }: SendCount): string {
+  return JSON.stringify({ version: VERSION, cluster, to, sends, ledgerId: String(ledgerId), entries: String(entries) });
+}
+
+export function propertiesOf(cluster: string, { role, marks, sendCount, properties }: Stored): object {
   const mirror = role?.mirror && { ...role.mirror, newestLedger: String(role.mirror.newestLedger) };
   return {
     ...properties,
     ...Object.fromEntries(MARKS.map((mark) => [`isthmus.${mark}`, marks[mark] && entryKey(marks[mark])])),
+    [SENDS]: sendCount && formatSendCount(cluster, sendCount),
     [ROLE]: role && JSON.stringify({ version: VERSION, cluster, ...role, mirror }),
   };
 }

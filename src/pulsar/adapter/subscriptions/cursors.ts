@@ -8,7 +8,7 @@ import type { EntryPosition } from '../protocol/index.js';
 import { boundAt } from '../reading/index.js';
 
 /** The default of the brokers' setting `replicatorPrefix`, with the dot before the name of the destination. */
-const REPLICATOR = 'pulsar.repl.';
+export const REPLICATOR = 'pulsar.repl.';
 
 interface Cursors extends Pick<PartitionCursors, 'ledgers' | 'acknowledged'> {
   /** By destination cluster: the entries that the brokers' replicator has passed. */

@@ -18,6 +18,8 @@ export interface ClassicPartition extends PartitionCursors {
   createdAtMs(): Promise<number>;
   /** When a subscription was created. Undefined if the broker does not say that. */
   subscribedAtMs(subscription: string): Promise<number | undefined>;
+  /** Likewise for the cursor of the replicator to a cluster. */
+  replicatingSinceMs(cluster: string): Promise<number | undefined>;
 }
 
 /** The subscriptions of a topic that the brokers replicate themselves, on one cluster. Failures are rejections. */
@@ -32,6 +34,8 @@ export interface FollowedTopic {
    * the partitions that this has returned.
    */
   partitions(onOmitted?: (reason: string) => void): Promise<ReadonlyMap<number, ClassicPartition>>;
+  /** How many entries the replicator to a cluster has sent since the load, with retries. Undefined if the broker does not say that. */
+  sendsTo(partition: number, cluster: string): Promise<number | undefined>;
   /** Replaces all that is stored with a subscription. */
   store(subscription: string, partition: number, stored: Stored): Promise<void>;
   /** Creates a subscription that begins after a position. It leaves one that exists as it is. */

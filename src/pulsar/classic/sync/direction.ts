@@ -17,6 +17,7 @@ import {
 import type { ClassicPartition } from '../ports/index.js';
 import { type ClusterView, type Partitions, sideOf, type ViewOptions } from './cluster-view.js';
 import { runReadings } from './reads.js';
+import { receiptsOf } from './receipts.js';
 
 export type Planned = ClassicPlan & { readonly name: string; readonly partition: number };
 
@@ -24,6 +25,8 @@ export type Planned = ClassicPlan & { readonly name: string; readonly partition:
 export interface Snapshot {
   readonly sources: Partitions;
   readonly earlier: ReadonlyMap<string, Partitions | undefined>;
+  /** The third clusters whose last request has failed. Their partitions are from before that. */
+  readonly silent: ReadonlySet<string>;
   /** See `ClassicSide`. */
   readonly oldClusters: ReadonlySet<string>;
 }
@@ -54,13 +57,15 @@ export class StandbyDirection {
     const earlier = new Map([to, ...others].map(({ cluster, partitions }) => [cluster, partitions]));
     const sources = await refresh(from);
     const oldClusters = new Set([from, to, ...others].flatMap((one) => (one.lacksPositions ? one.cluster : [])));
-    if (from.sendsTo(to) || to.sendsTo(from)) return { sources, earlier, oldClusters };
+    const silent = new Set(others.flatMap(({ cluster, failure }) => (failure === undefined ? [] : cluster)));
+    if (from.sendsTo(to) || to.sendsTo(from)) return { sources, earlier, silent, oldClusters };
     const what = `Pulsar does not replicate the topic between clusters with the names ${from.cluster} and ${to.cluster}`;
     throw new NotReplicated('invalidOperation', what);
   }
 
   /** Changes nothing, and leaves out a partition that a cluster does not report. It costs only what is new since the last call. */
-  async survey(names: readonly string[], { sources, earlier, oldClusters }: Snapshot): Promise<void> {
+  async survey(names: readonly string[], snapshot: Snapshot): Promise<void> {
+    const { sources, earlier, oldClusters } = snapshot;
     const { from, to, options, transfers: before } = this;
     // A transfer that fails halfway cannot continue.
     this.transfers = new Map();
@@ -101,9 +106,26 @@ export class StandbyDirection {
         Array.from(transfers.values(), (one) => one.survey()),
         options,
       );
+      for (const [name, transfer] of transfers) transfers.set(name, await this.confirmed(transfer, name, id, snapshot));
       this.transfers.set(id, transfers);
     };
     await allEnded(Array.from(sources, (one) => options.turns.run(() => surveyPartition(...one))));
+  }
+
+  /** Returns a transfer whose plan has no message that the source may never have got. */
+  private async confirmed(surveyed: ClassicTransfer, name: string, partition: number, snapshot: Snapshot) {
+    const { from, to, options } = this;
+    let transfer = surveyed;
+    while (transfer.unconfirmed.size > 0) {
+      const receipts = await receiptsOf(this, { name, partition, origins: transfer.unconfirmed }, snapshot);
+      [transfer = surveyed] = await runReadings(
+        [from.topic, to.topic],
+        partition,
+        [transfer.confirm(receipts)],
+        options,
+      );
+    }
+    return transfer;
   }
 
   /** The plans of the last survey. */

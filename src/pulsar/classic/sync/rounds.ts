@@ -7,6 +7,7 @@ import { Orphans, type OrphansOptions } from './orphans.js';
 import { QuotaRelief, type ReliefOptions } from './quota-relief.js';
 import { type QuotaOptions, QuotaWatch } from './quota-watch.js';
 import { reasonOf } from './reasons.js';
+import { SendCounts } from './receipts.js';
 import type { Roles } from './roles.js';
 import { LATE_MS, type LinesOptions, StandbyLines } from './standby-lines.js';
 
@@ -30,6 +31,7 @@ export class Rounds {
   private states = '';
   private readonly quotas: QuotaWatch;
   private readonly orphans: Orphans;
+  private readonly sendCounts: SendCounts;
   /** By subscription: when the last round has ended that acknowledged something. */
   private readonly flowedAtMs = new Map<string, number>();
   /** The mirrors whose backlog the last round has moved or found empty, in each partition. */
@@ -44,6 +46,7 @@ export class Rounds {
     private readonly options: RoundsOptions,
   ) {
     this.orphans = new Orphans(direction, roles, options);
+    this.sendCounts = new SendCounts(direction);
     this.lines = new StandbyLines(direction, roles, this.orphans, options);
     this.quotas = new QuotaWatch(direction, new QuotaRelief(direction, roles, options), options);
   }
@@ -175,6 +178,7 @@ export class Rounds {
       const failure = roles.failureOf(to, name);
       if (failure !== undefined && lines.of(name) !== undefined) lines.note(name, { failure });
     }
+    if (isMarkDue) await this.sendCounts.advance(all);
   }
 
   private report(

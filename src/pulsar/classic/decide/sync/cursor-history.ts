@@ -17,7 +17,10 @@ export interface CursorReading extends ClassicSide {
 const WATCHED_MS = 45_000;
 
 /** True if the broker has not loaded the topic again since a ledger was the newest. Its counters then cover all that time. */
-export function isLoadedSince(ledgerId: bigint, { newestLedger, ledgers, added = 0 }: CursorReading): boolean {
+export function isLoadedSince(
+  ledgerId: bigint,
+  { newestLedger, ledgers, added = 0 }: Pick<CursorReading, 'newestLedger' | 'ledgers' | 'added'>,
+): boolean {
   if (ledgerId === newestLedger) return true;
   // A broker deletes the oldest ledgers first, so all later ledgers are listed if this one is.
   if (!Number.isFinite(added) || !ledgers.some((end) => end.ledgerId === ledgerId)) return false;

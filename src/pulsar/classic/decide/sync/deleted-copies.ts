@@ -2,7 +2,7 @@
  * Without retention, a broker deletes a ledger as soon as it is acknowledged, and often before the follower has read which messages
  * its copies were. Their twins would stay on a mirror for ever, and fill its backlog quota. This recognises them: the replicator has
  * sent such a message, its place is before all that the source has, and the source has deleted entries since the message was due.
- * A reader at the end of the topic would narrow the gap, but not close it at an unload or during an outage of isthmus.
+ * A message that the replicator has dropped looks the same, so `deleted` is only a presumption until `receipts.ts` has checked it.
  */
 
 import type { BacklogSet, Identity } from '../../../../core/subscriptions/index.js';

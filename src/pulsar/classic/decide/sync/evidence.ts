@@ -59,6 +59,8 @@ export class TwinEvidence {
   /** The same, among the entries before the mark-delete position. */
   readonly passed = new Map<string, SourcePosition>();
   readonly deleted: DeletedCopies;
+  /** The entries of the standby that count as acknowledged because their copies seem deleted, and their origins. */
+  presumed = { ranges: [] as Range[], origins: new Set<string>() };
   private readonly samples = new LedgerSamples();
   private readonly acknowledged = new EntrySet(PRECISION_MS);
   /** The acknowledged entries that need not be read, and those that copies have named since the last `gather`. */
@@ -215,7 +217,10 @@ export class TwinEvidence {
     if (publishTimeMs <= this.unnamedMs) return 'unnamed';
     const place = this.deleted.placeOf(twin);
     if (place === 'ahead') return this.mayGetCopiesOf(cluster) ? 'open' : 'unproven';
-    return place === 'deleted' && !mayBeForgotten && !mayBeLost ? 'acknowledged' : 'unproven';
+    if (place !== 'deleted' || mayBeForgotten || mayBeLost) return 'unproven';
+    add(this.presumed.ranges, rangeOfEntry(at));
+    this.presumed.origins.add(cluster);
+    return 'acknowledged';
   }
 
   /** False for a cluster that has left the topic. A move has brought its messages to the source under other identities. */

@@ -11,6 +11,7 @@ export * from './deletion.js';
 export * from './pace.js';
 export * from './quota-policies.js';
 export * from './quota-trend.js';
+export { endOfCount, type Receipts, type SendCount, type Sender, sendCountOf } from './receipts.js';
 export * from './roles.js';
 export * from './start.js';
 export * from './transfer.js';

@@ -21,6 +21,7 @@ import { hasPassedOpen } from './backlogs.js';
 import { type Cut, cutOf, surplusOf } from './balance.js';
 import { TwinEvidence } from './evidence.js';
 import { type Judge, StandbyPass } from './pass.js';
+import { hasPassedUnsent, lastBeforeReplicator, type Receipts } from './receipts.js';
 import {
   type ClassicSide,
   type ClassicSource,
@@ -60,6 +61,10 @@ export interface ClassicPlan {
   readonly isStill: boolean;
   /** The marks that the destination needs, whether they are stored or not. */
   readonly marks: Marks;
+  /** The last message of the destination's own producers that was read. */
+  readonly lastOwn: SourcePosition | undefined;
+  /** The first entry that stays because its twin is unacknowledged, or because it is not read yet. */
+  readonly firstUndecided: SourcePosition | undefined;
 }
 
 export class ClassicTransfer {
@@ -133,6 +138,30 @@ export class ClassicTransfer {
     this.skips = yield* hasPassedOpen(source, destination, { arrived: this.arrived, upTo, kept }, pass.repaired);
   }
 
+  /** The origins whose receipts `confirm` needs before the plan may be used. Empty if the survey has found the twin of each entry. */
+  get unconfirmed(): ReadonlySet<string> {
+    return this.evidence.presumed.origins;
+  }
+
+  /**
+   * Checks the entries whose copies the survey has taken for deleted. If the source may never have got one, this returns a transfer
+   * that keeps those entries, and that has made its own survey.
+   */
+  *confirm(receipts: Receipts): Reading<ClassicTransfer> {
+    const { source, destination, evidence } = this;
+    const ranges = unionOf(evidence.presumed.ranges, []);
+    evidence.presumed = { ranges: [], origins: new Set() };
+    const first = firstIn(destination, ranges);
+    if (first === undefined) return this;
+    const passage = { to: source.cluster, first, passed: source.sent.get(destination.cluster) };
+    const unsent = (yield* hasPassedUnsent(destination, passage, receipts)) ? passage.passed : undefined;
+    const lost = later(unsent, yield* lastBeforeReplicator(destination, ranges, receipts.sinceMs));
+    if (!hasReached(lost, first)) return this;
+    const doubting = new ClassicTransfer(source, destination, laterMarks(this.marks, { lost }));
+    yield* doubting.survey();
+    return doubting;
+  }
+
   private *judgeTwins(hasUnjudged: boolean): Reading<void> {
     const { destination, evidence, pass } = this;
     // Usually the standby comes first, because its copies say which entries of the source need not be read.
@@ -191,6 +220,8 @@ export class ClassicTransfer {
       isBlocked: this.isBlocked,
       isStill: first !== undefined && !rangeAt(added, { ledgerId: first.ledgerId, entryId: first.first }),
       marks: laterMarks(this.marks, { lost: this.lastLost() }),
+      lastOwn: pass.latest.get(destination.cluster),
+      firstUndecided: firstIn(destination, withoutRanges(pass.openOn(destination), pass.unproven.ranges)),
     };
   }
 
@@ -219,6 +250,11 @@ export class ClassicTransfer {
     if (state === 'acknowledged') this.publishedAtMs = Math.max(this.publishedAtMs, publishTimeMs);
     return state;
   };
+}
+
+function firstIn({ ledgers }: ClassicSide, ranges: PositionRanges): SourcePosition | undefined {
+  const [run] = runsIn(ranges, ledgers);
+  return run && { ledgerId: run.ledgerId, entryId: run.first };
 }
 
 export function laterMarks(a: Marks, b: Marks): Marks {

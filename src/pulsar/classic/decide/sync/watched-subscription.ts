@@ -1,6 +1,7 @@
 /** All that a process knows about one subscription on one cluster: the facts for the rule, and the roles that its partitions store. */
 import { type Claim, type ClusterFacts, type Fact, isUsed, type Stop } from '../../../../core/subscriptions/index.js';
 import { CursorHistory, type CursorReading } from './cursor-history.js';
+import type { SendCount } from './receipts.js';
 import {
   type Activation,
   latestOf,
@@ -17,6 +18,7 @@ import { hasAcknowledgedBetween, isUnconsumed, looksConsumed, type Usage } from 
 export interface Stored {
   readonly role: Role | undefined;
   readonly marks: Marks;
+  readonly sendCount?: SendCount | undefined;
   /** The properties of the application, if it has any. */
   readonly properties: object | undefined;
 }

@@ -182,6 +182,7 @@ export class Log implements FollowedTopic {
           added: this.added,
           createdAtMs: async () => this.createdAtMs,
           subscribedAtMs: async () => undefined,
+          replicatingSinceMs: async () => 0,
         },
       ],
     ]);
@@ -196,6 +197,7 @@ export class Log implements FollowedTopic {
   readonly isLost = () => expect.unreachable();
   readonly hasQuota = () => expect.unreachable();
   readonly remove = () => expect.unreachable();
+  readonly sendsTo = async () => undefined;
   readonly lacksPositions = async () => this.isOld;
   readonly expiryMs = () => expect.unreachable();
 

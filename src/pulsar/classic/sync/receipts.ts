@@ -1,0 +1,97 @@
+/** Reads what the replicators to the active cluster have done, for the messages whose copies that cluster may have deleted. */
+import { isAfter } from '../../../modules/entry/index.js';
+import { allEnded, orUndefined } from '../../../platform/index.js';
+import { endOfCount, type Receipts, type SendCount, type Sender, sendCountOf } from '../decide/index.js';
+import type { ClassicPartition } from '../ports/index.js';
+import type { ClusterView } from './cluster-view.js';
+import type { Planned, Snapshot } from './direction.js';
+
+interface Ends {
+  readonly from: ClusterView;
+  readonly to: ClusterView;
+}
+
+/** When the replicator of a partition to a cluster was created. Infinite if it has none, and undefined if the broker does not say. */
+export async function replicatingSinceMs(partition: ClassicPartition, to: string): Promise<number | undefined> {
+  return partition.replicated.has(to) ? partition.replicatingSinceMs(to) : Number.POSITIVE_INFINITY;
+}
+
+/** A third cluster that does not answer must not stop the syncing of the others. */
+export async function receiptsOf(
+  { from, to }: Ends,
+  { name, partition, origins }: { name: string; partition: number; origins: ReadonlySet<string> },
+  { earlier, silent }: Snapshot,
+): Promise<Receipts> {
+  const sinceMs = new Map<string, number>();
+  for (const origin of origins) {
+    const there = earlier.get(origin)?.get(partition);
+    if (there === undefined || silent.has(origin)) continue;
+    const read = () => replicatingSinceMs(there, from.cluster);
+    const atMs = await (origin === to.cluster ? read() : orUndefined(read));
+    if (atMs !== undefined) sinceMs.set(origin, atMs);
+  }
+  const senders = origins.has(to.cluster) ? await sendersOf({ from, to }, [partition]) : undefined;
+  return { sinceMs, sender: senders?.get(partition), earlier: to.of(name).statistics.get(partition)?.sendCount };
+}
+
+/** Leaves out a partition whose broker does not count sends. */
+async function sendersOf({ from, to }: Ends, ids: readonly number[]): Promise<ReadonlyMap<number, Sender>> {
+  const counts = await allEnded(ids.map(async (id) => [id, await to.topic.sendsTo(id, from.cluster)] as const));
+  const partitions = await to.topic.partitions(() => undefined);
+  const senders = new Map<number, Sender>();
+  for (const [id, sends] of counts) {
+    const partition = partitions.get(id);
+    if (sends !== undefined && partition !== undefined) senders.set(id, { ...partition, sends });
+  }
+  return senders;
+}
+
+/**
+ * Keeps a recent count of sends with each mirror whose cluster has producers, so that the next process can check the sends since then.
+ * A count replaces the stored one only when all messages before it are judged, because it says nothing about them.
+ */
+export class SendCounts {
+  /** By subscription and partition: the counts that wait for that. */
+  private waiting: ReadonlyMap<string, ReadonlyMap<number, SendCount>> = new Map();
+
+  constructor(private readonly ends: Ends) {}
+
+  /** Call this after the plans were applied, and their marks were stored. */
+  async advance(all: ReadonlyMap<string, readonly Planned[]>): Promise<void> {
+    const { from, to } = this.ends;
+    const waiting = new Map<string, Map<number, SendCount>>();
+    for (const [name, plans] of all) waiting.set(name, await this.storeJudged(name, plans));
+    const due = [...all.values()]
+      .flat()
+      .filter((plan) => this.isOutdated(plan) && !waiting.get(plan.name)?.has(plan.partition));
+    this.waiting = waiting;
+    if (due.length === 0 || !to.sendsTo(from)) return;
+    const senders = await sendersOf(this.ends, [...new Set(due.map(({ partition }) => partition))]);
+    for (const { name, partition } of due) {
+      const sender = senders.get(partition);
+      if (sender !== undefined) waiting.get(name)?.set(partition, sendCountOf(from.cluster, sender));
+    }
+  }
+
+  /** A count is useless once its ledger is deleted, because only the ledgers show whether the topic was loaded again. */
+  private isOutdated({ name, partition, lastOwn }: Planned): boolean {
+    const { from, to } = this.ends;
+    const stored = to.of(name).statistics.get(partition)?.sendCount;
+    if (stored?.to !== from.cluster) return lastOwn !== undefined;
+    return isAfter(lastOwn, endOfCount(stored)) || stored.ledgerId !== to.partitions?.get(partition)?.newestLedger;
+  }
+
+  /** Returns the counts that go on waiting. */
+  private async storeJudged(name: string, plans: readonly Planned[]): Promise<Map<number, SendCount>> {
+    const waiting = new Map(this.waiting.get(name));
+    const changes = new Map<number, { readonly sendCount: SendCount }>();
+    for (const { partition, firstUndecided } of plans) {
+      const sendCount = waiting.get(partition);
+      if (sendCount === undefined || (firstUndecided && !isAfter(firstUndecided, endOfCount(sendCount)))) continue;
+      changes.set(partition, { sendCount });
+      waiting.delete(partition);
+    }
+    await this.ends.to.store(name, () => changes, this.ends.from);
+    return waiting;
+  }
+}
