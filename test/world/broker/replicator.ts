@@ -32,6 +32,7 @@ interface Link {
 export class Replicator {
   /** The positions that it has sent, in their order and with each retry. */
   readonly sent: Position[] = [];
+  readonly startedAtMs: number;
   private link: Link | undefined;
   /** The last entry that was read. A new connection begins at the cursor, so all copies without a receipt are sent again. */
   private read: Position = 0;
@@ -47,6 +48,7 @@ export class Replicator {
     private readonly remote: Broker,
     private readonly route: Route,
   ) {
+    this.startedAtMs = topic.broker.loop.nowMs;
     topic.broker.soon(() => this.connect());
   }
 

@@ -4,6 +4,7 @@ import type { Broker } from '../broker/broker.js';
 import type { Entry } from '../broker/disk.js';
 import { ledgerOf } from '../broker/position.js';
 import { cursorName } from '../broker/replicator.js';
+import type { Topic } from '../broker/topic.js';
 import { BILLING } from '../plan/mix.js';
 import { historyOf, messagesOn, partitionsOf } from './disks.js';
 import { ROUND_MS, type SubscriptionRecord } from './record.js';
@@ -41,7 +42,7 @@ function isForgottenUnseen(world: World, { broker, topic }: SubscriptionRecord, 
   return isForgotten && isDeleted && (stored?.createdAtMs ?? 0) <= publishedAtMs;
 }
 
-/** The other cluster never got the message, or has forgotten it, and has no ledger of that time. So its copy looks deleted. */
+/** The other cluster never got the message, or has forgotten it, and has no ledger of that time. Its replicator seems to have a receipt. */
 function isLostUnseen(world: World, { broker, topic }: SubscriptionRecord, other: Broker, payload: string): boolean {
   const has = ({ entry }: { readonly entry: Entry }) => entry.payloads.includes(payload);
   const written = broker.disk.history.find(has);
@@ -52,9 +53,23 @@ function isLostUnseen(world: World, { broker, topic }: SubscriptionRecord, other
     (one) => one.isOpen && has(one),
   );
   const stored = partitionsOf(other, topic)[written.segmentId]?.ledgers.entries ?? [];
-  return (
-    !isPending && !stored.some((one) => one.origin === origin && !one.isMarker && one.publishedAtMs < publishedAtMs)
-  );
+  const isPlaceKept = stored.some((one) => one.origin === origin && !one.isMarker && one.publishedAtMs < publishedAtMs);
+  const sender = partitionsOf(world.broker(origin), topic)[written.segmentId];
+  const isMirrorsOwn = origin === broker.name;
+  return !isPending && !isPlaceKept && !showsLoss(sender, other.name, written.entry, isMirrorsOwn);
+}
+
+/** True if the origin shows that its replicator has no receipt for an entry. Only the counter of the mirror's own cluster is read. */
+function showsLoss(sender: Topic | undefined, to: string, entry: Entry, isMirrorsOwn: boolean): boolean {
+  if (sender === undefined) return false;
+  const cursor = sender.stored.cursors.get(cursorName(to));
+  if (cursor === undefined || entry.publishedAtMs < (cursor.createdAtMs ?? 0)) return true;
+  const replicator = sender.replication.replicators.get(to);
+  if (!isMirrorsOwn || replicator === undefined || entry.publishedAtMs <= replicator.startedAtMs) return false;
+  // Each retry and each marker counts as a send, and so can hide a dropped message.
+  const { sent } = replicator;
+  const hasMarkers = Boolean(sender.stored.replicated?.size);
+  return !sent.includes(entry.position) && new Set(sent).size === sent.length && !hasMarkers;
 }
 
 /**

@@ -10,6 +10,7 @@ import { dropBacklog, trimTopic } from './dropped-backlog.js';
 import { PEOPLE } from './people.js';
 import type { Mix } from './plan.js';
 import { mistypeFile, TYPOS, type Typo } from './typo.js';
+import { UNSEEN_LOSS } from './unseen-loss.js';
 import type { World } from './world.js';
 
 export interface Kind {
@@ -145,6 +146,7 @@ const FAULTS: Readonly<Record<string, Kind>> = {
     disturbs: true,
     apply: (world, happening) => mistypeFile(world, chosen(happening, TYPOS) as Typo, happening.ms),
   },
+  loseWithoutProcesses: UNSEEN_LOSS,
   killAllProcesses: busyOutage(0.15, ({ programs }, { ms }) => {
     for (const program of programs) program.restart('killed', ms);
   }),

@@ -6,12 +6,12 @@ import { runWorld } from './run.js';
 
 vi.setConfig({ testTimeout: 120_000 });
 
-type Step = readonly [atSeconds: number, kind: string, seconds?: number, cluster?: string];
+type Step = readonly [atSeconds: number, kind: string, seconds?: number, cluster?: string, choice?: number];
 
 /** Returns the events of a world to which no judge has objected. */
 async function eventsOf(mix: Partial<Mix>, ...steps: readonly Step[]): Promise<readonly string[]> {
-  const happenings = steps.map(([at, kind, seconds = 0, cluster = 'a']) => {
-    return { kind, cluster, atMs: at * 1_000, ms: seconds * 1_000, topic: TOPIC, process: 'p1', choice: 1 };
+  const happenings = steps.map(([at, kind, seconds = 0, cluster = 'a', choice = 1]) => {
+    return { kind, cluster, atMs: at * 1_000, ms: seconds * 1_000, topic: TOPIC, process: 'p1', choice };
   });
   const { violations, counts } = await runWorld({ seed: 25, mix: { ...PLAIN, ...mix }, happenings });
   expect(violations).toEqual([]);
@@ -68,6 +68,15 @@ it('a mirror gets the markers between the messages', async () => {
 it('a mirror gets its own messages whose copies the active cluster has deleted', async () => {
   const mix = { writesEverywhere: true, retentionMinutes: 0, broker: { ...PLAIN.broker, entriesPerLedger: 3 } };
   expect(await eventsOf(mix, [25, 'traffic', 60], [110, 'traffic', 1])).toContain('broker:trimmed');
+});
+
+it.each([
+  ['is switched off', 0],
+  ['loses its backlog', 2],
+])('a mirror keeps its own message if its replicator %s while isthmus is down', async (_, choice) => {
+  const mix = { writesEverywhere: true, retentionMinutes: 0 };
+  const events = await eventsOf(mix, [20, 'traffic', 10], [100, 'loseWithoutProcesses', 40, 'a', choice]);
+  expect([events.includes('balance:reported'), events.includes('excused:lost')]).toEqual([true, false]);
 });
 
 it('a partition that has lost its original is reported', async () => {
