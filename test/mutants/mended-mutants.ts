@@ -357,8 +357,8 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'mended: a new mirror skips the messages of a one-way standby',
     file: 'pulsar/classic/decide/sync/start.ts',
-    from: '!isShort && unsent.length === 0',
-    to: '!isShort',
+    from: 'first ??= at;',
+    to: '',
     test: 'pulsar/classic/sync/standby-mended.slow.test.ts',
     title: 'before a long history',
   },

@@ -1,10 +1,10 @@
 /** The subscriptions of a classic topic that Pulsar's own replicator copies. All requests need only the right to consume. */
 import { z } from 'zod';
-import { hasQuota, lacksPosition } from '../../../core/comparison/index.js';
+import { lacksPosition } from '../../../core/comparison/index.js';
 import { isSelectable, namespaceOf } from '../../../core/selection/index.js';
 import { LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
 import { getOrCreate, systemClock } from '../../../platform/index.js';
-import type { Stored, Usage } from '../../classic/decide/index.js';
+import { fitsQuota, type Stored, type Usage } from '../../classic/decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../../classic/ports/index.js';
 import {
   byPartition,
@@ -46,6 +46,7 @@ const SUBSCRIPTION = z.object({
 const SENDS = z.object({
   replication: z.record(z.string(), z.object({ msgOutCount: z.number().optional() })).nullish(),
 });
+const STORAGE = z.object({ storageSize: z.number().catch(Number.POSITIVE_INFINITY) });
 
 type OnOmitted = Parameters<FollowedTopic['partitions']>[0];
 type Connection = Omit<PositionOptions, 'cluster' | 'topic'> & Record<'name' | 'subscriptionPrefix', string>;
@@ -178,10 +179,14 @@ export class PulsarFollowedTopic implements FollowedTopic {
     if (answer.type !== 'notFound') required(answer, `${subscription} on ${this.cluster}`);
   }
 
-  async hasQuota(): Promise<boolean> {
+  async fitsQuota(partition: number): Promise<boolean> {
     const { admin } = this.options;
-    const [first = {}] = required(await admin.classic.statistics(this.topic), this.cluster).partitions.values();
-    return quotaOf(admin, this.topic, first).then(hasQuota, () => true);
+    const statistics = required(await admin.classic.statistics(this.topic), this.cluster).partitions.get(partition) ?? {};
+    const { storageSize } = STORAGE.parse(statistics);
+    return quotaOf(admin, this.topic, statistics).then(
+      (quota) => fitsQuota(storageSize, quota),
+      () => false,
+    );
   }
 
   async lacksPositions(): Promise<boolean> {

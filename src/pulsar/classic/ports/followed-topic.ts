@@ -44,8 +44,8 @@ export interface FollowedTopic {
   rewind(subscription: string, partition: number, after: SourcePosition | undefined): Promise<void>;
   /** Deletes a subscription in all partitions. Rejects if a consumer is connected. */
   remove(subscription: string): Promise<void>;
-  /** True if a backlog quota applies, or if that cannot be read. */
-  hasQuota(): Promise<boolean>;
+  /** True if all that a partition stores would be a backlog far below each quota. False if the quotas cannot be read. */
+  fitsQuota(partition: number): Promise<boolean>;
   /** True if the brokers are too old to write the source position into their copies. */
   lacksPositions(): Promise<boolean>;
   /** After how long the namespace deletes a subscription without a consumer. Infinite for never; undefined if that is unknown. */

@@ -3,14 +3,16 @@
 import { type Claim, openRuns, prefixOf } from '../../../core/subscriptions/index.js';
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import { allEnded } from '../../../platform/index.js';
-import { type Activation, isWorthSearching, type Role, startBeforeOthers, startOfMirror } from '../decide/index.js';
+import { type Activation, isShortHistory, isWorthSearching, type Reading, type Role, startBeforeOthers, startOfMirror, unreplicatedBefore } from '../decide/index.js';
 import { type ClusterView, sideOf } from './cluster-view.js';
 import type { Snapshot, StandbyDirection } from './direction.js';
 import { runReadings } from './reads.js';
+import { replicatorsTo } from './receipts.js';
 
 /**
  * Creates a mirror in the partitions of the destination that lack the subscription. With `searched`, it begins after the messages
- * that are only retained. Returns false if no partition has lacked it.
+ * that are only retained. Returns false if no partition has lacked it. With `countGivenUp`, it also begins after old messages that the
+ * source lacks, if keeping them would fill a quota.
  */
 export async function createMissing(
   direction: StandbyDirection,
@@ -18,6 +20,7 @@ export async function createMissing(
   { active, term, isGuess, claim }: Activation & Pick<Role, 'isGuess'> & { readonly claim?: Claim },
   snapshot: Snapshot,
   start: 'earliest' | 'searched',
+  countGivenUp?: (entries: number) => Promise<void>,
 ): Promise<boolean> {
   const { from, to, options } = direction;
   const { sources, earlier } = snapshot;
@@ -27,10 +30,13 @@ export async function createMissing(
     ([id, { acknowledged }]) => !acknowledged.has(name) && sources.get(id)?.acknowledged.has(name),
   );
   const create = async ([id, there]: (typeof lacking)[number]) => {
-    const after = start === 'searched' ? await startOfNew(direction, name, id, snapshot) : undefined;
+    const wanted = { name, id, mayGiveUp: countGivenUp !== undefined };
+    const { after, givenUp } = start === 'searched' ? await startOfNew(direction, wanted, snapshot) : {};
     const mirror = { newestLedger: there.newestLedger, departed: 0 };
     const properties = from.of(name).statistics.get(id)?.properties;
     const originalAtMs = await sources.get(id)?.subscribedAtMs(name);
+    // The count is stored first, so that a crash cannot hide the loss.
+    if (givenUp !== undefined) await countGivenUp?.(givenUp);
     await to.topic.create(name, id, after, {
       role: { active, term, mirror, isCreated, isGuess, originalAtMs, ...(claim ?? standby.claim) },
       marks: {},
@@ -41,22 +47,26 @@ export async function createMissing(
   return lacking.length > 0;
 }
 
+/** `givenUp` counts the entries before the start that the source lacks. */
 async function startOfNew(
   direction: StandbyDirection,
-  name: string,
-  id: number,
+  { name, id, mayGiveUp }: { readonly name: string; readonly id: number; readonly mayGiveUp: boolean },
   snapshot: Snapshot,
-): Promise<SourcePosition | undefined> {
+): Promise<{ readonly after?: SourcePosition | undefined; readonly givenUp?: number }> {
   const { from, to, options } = direction;
   const { sources, earlier } = snapshot;
+  const read = async <T>(reading: Reading<T>) => (await runReadings([to.topic], id, [reading], options))[0];
   const destination = sideOf(to.cluster, name, earlier.get(to.cluster)?.get(id));
-  if (!isWorthSearching(sideOf(from.cluster, name, sources.get(id)), destination)) return undefined;
+  if (!isWorthSearching(sideOf(from.cluster, name, sources.get(id)), destination)) return {};
   const start = await searchStart(direction, name, id, snapshot);
-  if (start === undefined) return undefined;
-  const unsent = [...earlier.keys()].filter((origin) => !earlier.get(origin)?.get(id)?.replicated.has(from.cluster));
-  // A long history could fill a quota at once, and a mirror gives such messages up for a quota anyway.
-  const kept = unsent.length > 0 && (await to.topic.hasQuota()) ? [] : unsent;
-  return (await runReadings([to.topic], id, [startBeforeOthers(destination, start, from.cluster, kept)], options))[0];
+  if (start === undefined) return {};
+  if (isShortHistory(destination, start)) return { after: await read(startBeforeOthers(destination, start, from.cluster)) };
+  const known = await replicatorsTo(direction, id, earlier.keys(), snapshot);
+  const sinceMs = new Map(Array.from(earlier.keys(), (one) => [one, known.get(one) ?? Number.POSITIVE_INFINITY]));
+  const found = await read(unreplicatedBefore(destination, start, sinceMs));
+  // A long history could fill a quota at once, and block producers before the follower has worked through it.
+  const givesUp = mayGiveUp && found !== undefined && found.entries > 0 && !(await to.topic.fitsQuota(id));
+  return givesUp ? { after: start, givenUp: found.entries } : { after: found?.start };
 }
 
 /** Returns a position of the destination up to which the source needs no message. */

@@ -2,7 +2,6 @@
 import { isAfter } from '../../../modules/entry/index.js';
 import { allEnded, orUndefined } from '../../../platform/index.js';
 import { endOfCount, type Receipts, type SendCount, type Sender, sendCountOf } from '../decide/index.js';
-import type { ClassicPartition } from '../ports/index.js';
 import type { ClusterView } from './cluster-view.js';
 import type { Planned, Snapshot } from './direction.js';
 
@@ -11,25 +10,31 @@ interface Ends {
   readonly to: ClusterView;
 }
 
-/** When the replicator of a partition to a cluster was created. Infinite if it has none, and undefined if the broker does not say. */
-export async function replicatingSinceMs(partition: ClassicPartition, to: string): Promise<number | undefined> {
-  return partition.replicated.has(to) ? partition.replicatingSinceMs(to) : Number.POSITIVE_INFINITY;
-}
-
-/** A third cluster that does not answer must not stop the syncing of the others. */
-export async function receiptsOf(
+/** Returns the `sinceMs` of `Receipts`. A third cluster that does not answer must not stop the syncing of the others. */
+export async function replicatorsTo(
   { from, to }: Ends,
-  { name, partition, origins }: { name: string; partition: number; origins: ReadonlySet<string> },
+  partition: number,
+  origins: Iterable<string>,
   { earlier, silent }: Snapshot,
-): Promise<Receipts> {
+): Promise<Receipts['sinceMs']> {
   const sinceMs = new Map<string, number>();
   for (const origin of origins) {
     const there = earlier.get(origin)?.get(partition);
     if (there === undefined || silent.has(origin)) continue;
-    const read = () => replicatingSinceMs(there, from.cluster);
+    const read = async () =>
+      there.replicated.has(from.cluster) ? there.replicatingSinceMs(from.cluster) : Number.POSITIVE_INFINITY;
     const atMs = await (origin === to.cluster ? read() : orUndefined(read));
     if (atMs !== undefined) sinceMs.set(origin, atMs);
   }
+  return sinceMs;
+}
+
+export async function receiptsOf(
+  { from, to }: Ends,
+  { name, partition, origins }: { name: string; partition: number; origins: ReadonlySet<string> },
+  snapshot: Snapshot,
+): Promise<Receipts> {
+  const sinceMs = await replicatorsTo({ from, to }, partition, origins, snapshot);
   const senders = origins.has(to.cluster) ? await sendersOf({ from, to }, [partition]) : undefined;
   return { sinceMs, sender: senders?.get(partition), earlier: to.of(name).statistics.get(partition)?.sendCount };
 }

@@ -117,7 +117,8 @@ export class Rounds {
       if (work !== 'acknowledge' && work !== 'keep') continue;
       const claim = roles.owners.claimOn(to, name);
       const role = { ...roles.activationFor(from, name, from.cluster), isGuess: work === 'keep' || undefined, claim };
-      if (await createMissing(direction, name, role, snapshot, 'searched')) isCreated = true;
+      const countGivenUp = (entries: number) => this.countGivenUp(name, entries);
+      if (await createMissing(direction, name, role, snapshot, 'searched', countGivenUp)) isCreated = true;
     }
     if (isCreated) snapshot = await direction.snapshot(roles.refresh, others);
     const names = wanted.filter((name) => lines.workOn(name) !== undefined);
@@ -126,6 +127,14 @@ export class Rounds {
     for (const name of names.filter((one) => lines.workOn(one) === 'keep'))
       this.report(name, direction.plan(name), { atMs, isApplied: false });
     await this.acknowledge(names, atMs);
+  }
+
+  private async countGivenUp(subscription: string, entries: number): Promise<void> {
+    const { from, to } = this.direction;
+    const { topic, countGivenUp, onGivenUp } = this.options;
+    const loss = { topic, subscription, from: from.cluster, entries };
+    await countGivenUp(to.cluster, loss);
+    onGivenUp(to.cluster, loss);
   }
 
   /** Gives the rule the difference that it waits for. */

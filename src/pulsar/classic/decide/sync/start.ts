@@ -1,5 +1,6 @@
 /** Finds where a new mirror begins, so that the follower need not read the messages that the clusters only retain. */
 
+import type { BacklogSize } from '../../../../core/comparison/index.js';
 import { type PositionRanges, prefixOf, withoutRanges } from '../../../../core/subscriptions/index.js';
 import { earliest, hasReached, positionBefore, type SourcePosition } from '../../../../modules/entry/index.js';
 import { firstOpenOf } from './backlogs.js';
@@ -109,21 +110,56 @@ function* searchBackwards(
   }
 }
 
-/**
- * Moves the start of a new mirror back before the first message that the source may never have got. `unsent` has the clusters that do
- * not replicate to the source. Without such a cluster, a long history is not read, because only a fault leaves a message out.
- */
+/** The messages before the start of a new mirror that the source may never have got. */
+export interface Unreplicated {
+  /** The start that keeps them; undefined for the first entry. */
+  readonly start: SourcePosition | undefined;
+  readonly entries: number;
+}
+
+/** True if the history before a start costs little to read and to keep. */
+export function isShortHistory(destination: ClassicSide, start: SourcePosition): boolean {
+  return entriesIn(destination, allBefore(destination, start, 0)) <= SHORT_HISTORY_ENTRIES;
+}
+
+/** True if a history of this size can be a backlog, and leaves room for new messages. Its age would exceed a limit of time. */
+export function fitsQuota(historyBytes: number, { bytes, ageMs }: BacklogSize): boolean {
+  return ageMs === 0 && (bytes === 0 || historyBytes <= bytes / 2);
+}
+
+/** Returns the start before the first message that the source has not produced. The follower then compares each such message. */
 export function* startBeforeOthers(
   destination: ClassicSide,
   start: SourcePosition,
   source: string,
-  unsent: readonly string[],
 ): Reading<SourcePosition | undefined> {
   const older = allBefore(destination, start, 0);
-  const isShort = entriesIn(destination, older) <= SHORT_HISTORY_ENTRIES;
-  if (!isShort && unsent.length === 0) return start;
-  const first = yield* readRanges(destination, older, (_, { metadata: { replicatedFrom = destination.cluster } }) =>
-    isShort ? replicatedFrom === source : !unsent.includes(replicatedFrom),
-  );
+  const first = yield* readRanges(destination, older, (_, { metadata }) => metadata.replicatedFrom === source);
   return first === undefined ? start : prefixOf(allBefore(destination, first, 1));
+}
+
+/**
+ * Finds the messages of a long history that are older than the replicator of their origin. `sinceMs` says for each origin when its
+ * replicator to the source was created. The rest of the history is not read, because the replicators have confirmed it.
+ */
+export function* unreplicatedBefore(
+  destination: ClassicSide,
+  start: SourcePosition,
+  sinceMs: ReadonlyMap<string, number>,
+): Reading<Unreplicated> {
+  const latestMs = Math.max(...sinceMs.values());
+  let first: SourcePosition | undefined;
+  let entries = 0;
+  // Publish times are not strictly in order, so one newer entry does not end the search.
+  let newerInARow = 0;
+  yield* readRanges(destination, allBefore(destination, start, 0), (_, { metadata }, at) => {
+    const { replicatedFrom = destination.cluster, publishTimeMs } = metadata;
+    if (publishTimeMs < (sinceMs.get(replicatedFrom) ?? 0)) {
+      first ??= at;
+      entries++;
+    }
+    newerInARow = publishTimeMs < latestMs ? 0 : newerInARow + 1;
+    return newerInARow < SAMPLE_ENTRIES;
+  });
+  return { start: first === undefined ? start : prefixOf(allBefore(destination, first, 1)), entries };
 }

@@ -195,7 +195,7 @@ export class Log implements FollowedTopic {
   readonly create = () => expect.unreachable();
   readonly rewind = () => expect.unreachable();
   readonly isLost = () => expect.unreachable();
-  readonly hasQuota = () => expect.unreachable();
+  readonly fitsQuota = () => expect.unreachable();
   readonly remove = () => expect.unreachable();
   readonly sendsTo = async () => undefined;
   readonly lacksPositions = async () => this.isOld;
