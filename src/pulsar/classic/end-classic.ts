@@ -13,7 +13,7 @@ type AuditOutcome =
   | { readonly type: 'auditKept' }
   | { readonly type: 'auditKept'; readonly reason: 'unconfirmed'; readonly risk: string };
 
-export type ClassicEndStep = MirrorStep | (Pair & { readonly cluster: string } & AuditOutcome);
+export type ClassicEndStep = MirrorStep | (Pair & { readonly cluster: string } & (AuditOutcome | { readonly type: 'replicatorForgotten' }));
 
 /** Yields each step when it is done. */
 export async function* endClassic(
@@ -33,6 +33,10 @@ export async function* endClassic(
       await ports.release(topic, keeper, facts);
     }
     if (isFirst || outcome.type === 'auditRemoved') yield { ...outcome, cluster, ...direction };
+  }
+  for (const { from, to, forget } of ending.removedReplicators.filter(isNamed)) {
+    if (!isDryRun) await forget();
+    yield { type: 'replicatorForgotten', cluster: from, from, to };
   }
   const names = new Set([...clusters.values()].flatMap(({ subscriptions }) => [...subscriptions.keys()]));
   for (const name of [...names].sort()) yield* endSubscription(clusters, name, ending);

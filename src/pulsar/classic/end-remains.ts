@@ -1,7 +1,7 @@
 /** Reads what isthmus has left on a classic topic, for `end`. */
 import type { ClassicTopicSettings } from '../../core/selection/index.js';
 import { activationOf, type ClassicSubscription, hasConsumers, latestOf } from './decide/index.js';
-import type { FollowedTopic, ReplicatedTopics, Replication } from './ports/index.js';
+import type { FollowedTopic, ReplicatedTopics, Replication, ReplicatorStore } from './ports/index.js';
 import type { StateOfCluster } from './sync/index.js';
 import type { AuditRecord } from './verify/index.js';
 
@@ -17,6 +17,13 @@ export interface ClassicRemains {
 /** By name. */
 export type Clusters = ReadonlyMap<string, ClassicRemains>;
 
+/** A direction that has had a replicator, and has none now. The status reports that until the record is deleted. */
+export interface RemovedReplicator {
+  readonly from: string;
+  readonly to: string;
+  forget(): Promise<void>;
+}
+
 export interface ClassicEnding {
   readonly topic: string;
   readonly settings: ClassicTopicSettings;
@@ -29,6 +36,7 @@ export interface ClassicEnding {
   /** What the audit of a direction has found. Never rejects. */
   auditRecord(direction: { readonly from: string; readonly to: string }): Promise<AuditRecord>;
   stateOn(cluster: string): StateOfCluster;
+  readonly removedReplicators: readonly RemovedReplicator[];
   isNamed(direction: { readonly from: string; readonly to: string }): boolean;
   confirm(question: string): Promise<boolean>;
 }
@@ -46,6 +54,20 @@ export async function classicRemains(
     ([name, statistics]) => roleOf(statistics) !== undefined || followed.isSelectable?.(name) !== false,
   );
   return { ports, followed, facts, subscriptions: new Map(own) };
+}
+
+/** `stores` has the records of each cluster that answers, and `destinations` names all clusters. */
+export function removedReplicators(
+  topic: string,
+  clusters: Clusters,
+  stores: ReadonlyMap<string, ReplicatorStore>,
+  destinations: readonly string[],
+): readonly RemovedReplicator[] {
+  return [...stores].flatMap(([from, store]) =>
+    destinations
+      .filter((to) => store.wasSeen(topic, to) && clusters.get(from)?.facts.cursors.has(to) === false)
+      .map((to) => ({ from, to, forget: () => store.note(topic, to, false) })),
+  );
 }
 
 /** True if isthmus has left something on the topic, or may have. Version 0.4.0 stored no role with a mirror. */

@@ -66,6 +66,7 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     classicTopics: connection.classicTopics,
     followedTopic: (topic) => connection.followedTopic(topic),
     mirrors: state.mirrors,
+    replicators: state.replicators,
     figures: state.figures,
     stateNamespace,
     sharesSegments: true,

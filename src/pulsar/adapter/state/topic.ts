@@ -24,6 +24,7 @@ import { type LiveMember, StateFold, type UnreadableRecord } from './fold.js';
 import { StateLog } from './log.js';
 import { chooseFollower, isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
 import { StateMirrors } from './mirrors.js';
+import { StateReplicators } from './replicators.js';
 import { StateNotes } from './notes.js';
 import { Presence } from './presence.js';
 import {
@@ -68,6 +69,8 @@ export class StateTopic {
   readonly figures: StateFigures;
   /** @internal */
   readonly mirrors: StateMirrors;
+  /** @internal */
+  readonly replicators: StateReplicators;
   private readonly clock: Clock;
   private readonly log: StateLog<CursorWrite>;
   private readonly fold: StateFold;
@@ -107,6 +110,7 @@ export class StateTopic {
     const { log, fold } = this;
     this.presence = new Presence({ process, heartbeatMs, clock, log, fold, closing: this.closing.signal, onBeat });
     this.mirrors = new StateMirrors(log, fold, this.presence, () => this.live(), process);
+    this.replicators = new StateReplicators(log, fold);
   }
 
   /** True while this process receives the records of the state topic. */

@@ -20,6 +20,14 @@ export interface MirrorStore {
   addGivenUp(loss: GivenUp): Promise<() => Promise<void>>;
 }
 
+/** The replicators that a cluster has had. Without that record, a direction that is switched off looks like a one-way setup. */
+export interface ReplicatorStore {
+  /** Makes no request. Undefined while the state topic is not read. */
+  wasSeen(topic: string, to: string): boolean | undefined;
+  /** Rejects after a failure. */
+  note(topic: string, to: string, wasSeen: boolean): Promise<void>;
+}
+
 /** A cluster of the supervisor. Only one with a replicator of its own has the optional members. */
 export interface ClassicCluster {
   readonly name: string;
@@ -31,4 +39,5 @@ export interface ClassicCluster {
   followedTopic?(topic: string): FollowedTopic;
   /** Likewise. */
   readonly mirrors?: MirrorStore;
+  readonly replicators?: ReplicatorStore;
 }

@@ -13,6 +13,7 @@ export class ReplicatorWatch {
   /** True if the last examination has found that neither cluster replicates the topic to the other. */
   isUnrelated = false;
   private examineAtMs = Number.NEGATIVE_INFINITY;
+  private wasRecorded = false;
 
   constructor(
     readonly from: Site,
@@ -20,6 +21,18 @@ export class ReplicatorWatch {
     private readonly options: WatchOptions,
   ) {
     this.meter = new ReplicatorMeter({ topic: options.topic, from: from.cluster, to: to.cluster });
+  }
+
+  /** Keeps the meter and the stored record of the replicator equal. Only `end` deletes that record while the topic exists. */
+  async remember(): Promise<void> {
+    const { meter, from, to } = this;
+    const { topic } = this.options;
+    const isRecorded = from.replicators?.wasSeen(topic, to.cluster);
+    if (isRecorded === undefined) return;
+    const isEnded = this.wasRecorded && !isRecorded && meter.lacking.length === meter.partitions.size;
+    this.wasRecorded = isRecorded;
+    meter.wasSeen = isRecorded || (meter.wasSeen && !isEnded);
+    if (meter.wasSeen && !isRecorded) await from.replicators?.note(topic, to.cluster, true);
   }
 
   /** Reads the first entries that are late. Without them, the figures are estimates. */

@@ -3,7 +3,7 @@
 import type { ConcurrencyLimit } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { Reading } from '../decide/index.js';
-import type { ClassicTopics, FollowedTopic } from '../ports/index.js';
+import type { ClassicTopics, FollowedTopic, ReplicatorStore } from '../ports/index.js';
 import { type ClassicFollower, type ClusterView, type Partitions, runReadings } from '../sync/index.js';
 
 export interface WatchOptions {
@@ -32,6 +32,7 @@ export class Site {
   constructor(
     readonly topic: FollowedTopic,
     readonly ports: ClassicTopics,
+    readonly replicators: ReplicatorStore | undefined,
     private readonly options: WatchOptions,
   ) {
     this.cluster = topic.cluster;

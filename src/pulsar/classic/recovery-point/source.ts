@@ -69,6 +69,7 @@ export class SourceWatch {
       const isNew = cursors !== this.last;
       this.error = undefined;
       this.last = leads(site.cluster) ? cursors : undefined;
+      if (this.last?.partitions.size === 0) this.forgetReplicators();
       if (!this.last?.partitions.size) return this.directions.clear();
       for (const direction of this.all()) {
         if (isNew)
@@ -83,6 +84,14 @@ export class SourceWatch {
       this.error = messageOf(error);
       this.all();
     }
+  }
+
+  /** A new topic with the same name may be replicated one way on purpose. The next look retries a write that fails. */
+  private forgetReplicators(): void {
+    const { replicators } = this.site;
+    const { topic } = this.options;
+    for (const { cluster } of this.others)
+      if (replicators?.wasSeen(topic, cluster)) replicators.note(topic, cluster, false).catch(() => undefined);
   }
 
   private get failure(): string | undefined {
@@ -136,6 +145,7 @@ export class SourceWatch {
       inquiry().then(end, end);
     };
     const update = () => this.update(direction);
+    begin('remember', () => replicator.remember());
     begin('explain', () => replicator.explain());
     if (replicator.meter.late.length > 0) begin('count', () => replicator.count().finally(update));
     for (const [name, one] of subscriptions) {

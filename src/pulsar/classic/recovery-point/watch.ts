@@ -22,7 +22,7 @@ export class RecoveryWatch {
     const own = { ...options, follower: () => this.follower, signal: this.stopping.signal };
     const sites = [...clusters].flatMap((cluster) => {
       const topic = cluster.followedTopic?.(options.topic);
-      return topic && cluster.classicTopics ? new Site(topic, cluster.classicTopics, own) : [];
+      return topic && cluster.classicTopics ? new Site(topic, cluster.classicTopics, cluster.replicators, own) : [];
     });
     for (const site of sites) {
       const source = new SourceWatch(

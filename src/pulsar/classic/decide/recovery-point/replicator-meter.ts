@@ -27,7 +27,8 @@ export class ReplicatorMeter {
   doubt: string | undefined;
   /** What the statistics say while entries are late. */
   reason: StallReason | undefined;
-  private wasSeen = false;
+  /** True if a reading or a stored record has shown a replicator. */
+  wasSeen = false;
   private atMs = 0;
   private completeBeforeMs: number | undefined;
 

@@ -17,6 +17,8 @@ import {
   classicRemains,
   endClassic,
   hasRemains,
+  type RemovedReplicator,
+  removedReplicators,
 } from '../../../classic/index.js';
 import { installationOf, type StateOfCluster } from '../../../classic/sync/index.js';
 import { classicNames } from '../../../classic/topics/index.js';
@@ -49,6 +51,7 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
   const failures = new Map(listed?.failures);
   const statuses = recentStatuses(session);
   const startedByMs = systemClock.now() + START_MS;
+  const stores = new Map(Array.from(session.clusters, ([cluster, { state }]) => [cluster, state.replicators]));
   const jobOf = async (topic: string): Promise<Job | []> => {
     // Only a move can have a classic source.
     if (session.topics.get(topic)?.every(({ as }) => as === undefined)) return [];
@@ -67,8 +70,9 @@ export async function classicEndJobs(session: Session): Promise<ClassicJobs> {
         isComplete = false;
       }
     }
-    if (!hasRemains(found)) return [];
-    const surroundings = { isComplete, statuses, startedByMs };
+    const removed = removedReplicators(topic, found, stores, [...config.clusters.keys()]);
+    if (!hasRemains(found) && removed.length === 0) return [];
+    const surroundings = { isComplete, removed, statuses, startedByMs };
     return { topic, run: (report) => end(new Operator(session, topic, report), found, surroundings) };
   };
   const turns = new ConcurrencyLimit(AT_ONCE);
@@ -148,6 +152,7 @@ async function untilDeselected(
 
 interface Surroundings {
   readonly isComplete: boolean;
+  readonly removed: readonly RemovedReplicator[];
   readonly statuses: Statuses;
   /** A process that started with the command is visible by this time. All jobs share it, so the command waits only once. */
   readonly startedByMs: number;
@@ -156,7 +161,7 @@ interface Surroundings {
 async function end(
   operator: Operator,
   found: ReadonlyMap<string, ClassicRemains>,
-  { isComplete, statuses, startedByMs }: Surroundings,
+  { isComplete, removed, statuses, startedByMs }: Surroundings,
 ): ReturnType<Job['run']> {
   const { config, isDryRun, output, operation, session } = operator;
   const { topic, lost, cluster: source, to: destination } = operation;
@@ -173,6 +178,7 @@ async function end(
     isUninstalling: async () => isIdle && !(await operator.within(startedByMs - systemClock.now(), isRunning)),
     auditRecord: (direction) => auditRecordOf(session, topic, direction),
     stateOn: (cluster) => stateOn(session, cluster),
+    removedReplicators: removed,
     isNamed: ({ from, to }) => (source ?? from) === from && (destination ?? to) === to,
   })) {
     steps.push(step);
@@ -192,7 +198,7 @@ async function end(
   throw lost === undefined ? refusalOf(operation, STILL_SELECTED) : new NotApplicable(STILL_SELECTED);
 }
 
-function auditTextOf(step: Exclude<ClassicEndStep, { subscription: string }>, isDryRun: boolean): string {
+function auditTextOf(step: Extract<ClassicEndStep, { type: 'auditKept' | 'auditRemoved' }>, isDryRun: boolean): string {
   if (step.type === 'auditKept')
     return 'risk' in step
       ? `the subscriptions of the audit stay, because ${step.risk}. If nothing needs what they keep, add --yes`
@@ -203,6 +209,8 @@ function auditTextOf(step: Exclude<ClassicEndStep, { subscription: string }>, is
 }
 
 function textOf(step: ClassicEndStep, { isDryRun }: Operator): string {
+  if (step.type === 'replicatorForgotten')
+    return `${isDryRun ? 'would forget' : 'forgot'} that ${step.from} has had a replicator to ${step.to}`;
   if (!('subscription' in step)) return auditTextOf(step, isDryRun);
   const { cluster, from } = step;
   const removed = isDryRun ? 'would remove' : 'removed';
