@@ -76,7 +76,7 @@ it.each([
 ])('a mirror keeps its own message if its replicator %s while isthmus is down', async (_, choice) => {
   const mix = { writesEverywhere: true, retentionMinutes: 0 };
   const events = await eventsOf(mix, [20, 'traffic', 10], [100, 'loseWithoutProcesses', 40, 'a', choice]);
-  expect([events.includes('balance:reported'), events.includes('excused:lost')]).toEqual([true, false]);
+  expect([events.includes('broker:trimmed'), events.includes('excused:lost')]).toEqual([true, false]);
 });
 
 it('a partition that has lost its original is reported', async () => {

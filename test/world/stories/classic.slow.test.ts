@@ -382,6 +382,7 @@ describe.each([[['west', 'north']], [['east', 'west', 'north']]])(
         ...ending,
         ...installation,
         auditRecord: async () => ({ state: 'absent' }),
+        removedReplicators: [],
         isNamed: () => true,
         confirm: async () => false,
       }))

@@ -17,7 +17,7 @@ export class StateReplicators {
   ) {}
 
   wasSeen(topic: string, to: string): boolean | undefined {
-    return this.log.isFollowing ? this.fold.store(SEEN).notes.has(nameOf(topic, to)) : undefined;
+    return this.log.isFollowing ? this.fold.store(SEEN).notes?.has(nameOf(topic, to)) === true : undefined;
   }
 
   note(topic: string, to: string, wasSeen: boolean): Promise<void> {

@@ -5,6 +5,7 @@ import {
   isWorthSearching,
   startBeforeOthers,
   startOfMirror,
+  unreplicatedBefore,
 } from '../../../../../src/pulsar/classic/decide/sync/index.js';
 import { type Log, resultOf, sideOf, threeLogs } from './twin-logs.js';
 
@@ -82,24 +83,33 @@ describe('a new mirror', () => {
     expect(await start(east, west)).toBeUndefined();
   });
 
+  /** West has one message of its own after five copies. */
+  async function historyWith(copies: number) {
+    const [east, west] = threeLogs(2);
+    east.publish(5);
+    east.send(west);
+    west.publish(1);
+    const ownAtMs = west.entries.at(-1)?.id ?? expect.unreachable();
+    east.publish(copies);
+    east.send(west);
+    const side = await sideOf(west);
+    return { west, side, ownAtMs, end: side.ledgers[0] ?? expect.unreachable() };
+  }
+
+  it('begins before the own message in a short history', async () => {
+    const { west, side, end } = await historyWith(500);
+    expect(countAfter(west, await resultOf(startBeforeOthers(side, end, 'east'), west))).toBe(501);
+  });
+
   it.each([
-    { copies: 500, unsent: [], kept: 501 },
-    { copies: 2_000, unsent: ['west'], kept: 2_001 },
-    { copies: 2_000, unsent: [], kept: 0 },
-  ])(
-    'keeps $kept entries if $copies copies follow an own message, and $unsent does not replicate to the source',
-    async ({ copies, unsent, kept }) => {
-      const [east, west] = threeLogs(2);
-      east.publish(5 + copies);
-      east.send(west, 5);
-      west.publish(1);
-      east.send(west);
-      const side = await sideOf(west);
-      const moved = await resultOf(
-        startBeforeOthers(side, side.ledgers[0] ?? expect.unreachable(), 'east', unsent),
-        west,
-      );
-      expect(countAfter(west, moved)).toBe(kept);
-    },
-  );
+    { replicator: 'missing', laterMs: Number.POSITIVE_INFINITY, kept: 2_001, mostReads: 2_006 },
+    { replicator: 'younger', laterMs: 1, kept: 2_001, mostReads: 110 },
+    { replicator: 'older', laterMs: -1, kept: 0, mostReads: 110 },
+  ])('keeps $kept entries of a long history if the replicator of an own message is $replicator', async (given) => {
+    const { west, side, ownAtMs, end } = await historyWith(2_000);
+    const sinceMs = new Map([['west', ownAtMs + given.laterMs]]);
+    const { start, entries } = await resultOf(unreplicatedBefore(side, end, sinceMs), west);
+    expect([countAfter(west, start), entries]).toEqual([given.kept, Math.min(1, given.kept)]);
+    expect(west.reads).toBeLessThanOrEqual(given.mostReads);
+  });
 });
