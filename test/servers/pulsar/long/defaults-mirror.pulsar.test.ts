@@ -125,8 +125,12 @@ it.for([
   await onEach((pair) => pair.create());
   const classicTopics = Object.fromEntries(pairs.map(({ topic }) => [topic, { subscriptions: ['billing'], active: active.name }]));
   const more = { classicTopics, stateNamespace: `public/${tenant}` };
-  const program = await ReplicatorProcess.start({ clusters: [active, standby], more });
-  onTestFinished(async () => void (await program.stop()));
+  const start = async () => {
+    const started = await ReplicatorProcess.start({ clusters: [active, standby], more });
+    onTestFinished(async () => void (await started.stop()));
+    return started;
+  };
+  const first = await start();
   await onEach(async (pair) => {
     await expect.poll(() => pair.mirror(), WAIT).toBeDefined();
     await pair.produce(1, 40);
@@ -134,7 +138,7 @@ it.for([
     const subscriptionProperties = { 'isthmus.sends': expect.stringContaining('"sends":40') };
     await expect.poll(() => pair.mirror(), WAIT).toMatchObject({ msgBacklog: 0, subscriptionProperties });
   });
-  await program.stop();
+  await first.stop();
 
   await Promise.all([switchOff(off), clearBacklog(cleared), healthy.produce(100, SENT.length)]);
   await off.produce(200, 5);
@@ -143,7 +147,7 @@ it.for([
   expect(owed.map(({ length }) => length > 0)).toEqual([true, true, false]);
   await onEach((pair) => pair.deleteOnActive());
 
-  await program.restart();
+  const program = await start();
   const reported = async () => {
     // Consumers on the active cluster end the doubt that the load of the standby has raised.
     await java.produce(active, off.topic, { first: 301, count: 1, batching: 'none' });

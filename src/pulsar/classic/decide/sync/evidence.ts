@@ -217,7 +217,8 @@ export class TwinEvidence {
     if (publishTimeMs <= this.unnamedMs) return 'unnamed';
     const place = this.deleted.placeOf(twin);
     if (place === 'ahead') return this.mayGetCopiesOf(cluster) ? 'open' : 'unproven';
-    if (place !== 'deleted' || mayBeForgotten || mayBeLost) return 'unproven';
+    const seemsDeleted = place === 'deleted' && !mayBeForgotten && !mayBeLost;
+    if (!seemsDeleted) return 'unproven';
     add(this.presumed.ranges, rangeOfEntry(at));
     this.presumed.origins.add(cluster);
     return 'acknowledged';
