@@ -96,7 +96,8 @@ async function switchOff(pair: Pair): Promise<void> {
   const { active, standby, namespace } = pair;
   const replicate = (...clusters: string[]) => rest(standby, 'POST', `namespaces/${namespace}/replication`, clusters);
   await replicate(standby.name);
-  await expect.poll(() => pair.replicator(), WAIT).toBeUndefined();
+  const cursors = async () => ((await pair.admin(standby, 'GET', 'internalStats')) as { cursors: object }).cursors;
+  await expect.poll(async () => Object.keys(await cursors()), WAIT).toEqual(['billing']);
   await pair.produce(100, SENT.length);
   await replicate(standby.name, active.name);
   await expect.poll(() => pair.replicator(), WAIT).toMatchObject({ connected: true });
