@@ -9,6 +9,12 @@
  */
 
 export { type ClassicEndStep, endClassic } from './end-classic.js';
-export { type ClassicRemains, classicRemains, hasRemains, type RemovedReplicator, removedReplicators } from './end-remains.js';
+export {
+  type ClassicRemains,
+  classicRemains,
+  hasRemains,
+  type RemovedReplicator,
+  removedReplicators,
+} from './end-remains.js';
 export { classicJob } from './job.js';
 export { priceOfClassic } from './price.js';

@@ -24,7 +24,9 @@ const EVENTS = [
 /** The seeds were chosen for worlds without these features, which `written.slow.test.ts` has. */
 function planOf(seed: number) {
   const { mix, happenings } = drawPlan(seed);
-  const others = happenings.filter(({ kind }) => !['deleteOriginal', 'mistypeFile', 'dropAllBacklogs', 'loseWithoutProcesses'].includes(kind));
+  const others = happenings.filter(
+    ({ kind }) => !['deleteOriginal', 'mistypeFile', 'dropAllBacklogs', 'loseWithoutProcesses'].includes(kind),
+  );
   const endings = { lastDeletion: undefined, lastDeselection: undefined, lastAct: undefined, auditAct: undefined };
   return {
     seed,

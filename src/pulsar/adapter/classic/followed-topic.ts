@@ -181,7 +181,8 @@ export class PulsarFollowedTopic implements FollowedTopic {
 
   async fitsQuota(partition: number): Promise<boolean> {
     const { admin } = this.options;
-    const statistics = required(await admin.classic.statistics(this.topic), this.cluster).partitions.get(partition) ?? {};
+    const statistics =
+      required(await admin.classic.statistics(this.topic), this.cluster).partitions.get(partition) ?? {};
     const { storageSize } = STORAGE.parse(statistics);
     return quotaOf(admin, this.topic, statistics).then(
       (quota) => fitsQuota(storageSize, quota),

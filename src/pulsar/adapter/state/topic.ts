@@ -24,7 +24,6 @@ import { type LiveMember, StateFold, type UnreadableRecord } from './fold.js';
 import { StateLog } from './log.js';
 import { chooseFollower, isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
 import { StateMirrors } from './mirrors.js';
-import { StateReplicators } from './replicators.js';
 import { StateNotes } from './notes.js';
 import { Presence } from './presence.js';
 import {
@@ -41,6 +40,7 @@ import {
   subscriptionKey,
   terminatedKey,
 } from './records.js';
+import { StateReplicators } from './replicators.js';
 import { SharedWrites } from './shared-writes.js';
 
 /** How a process connects to the state topic of a cluster. */

@@ -3,7 +3,16 @@
 import { type Claim, openRuns, prefixOf } from '../../../core/subscriptions/index.js';
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import { allEnded } from '../../../platform/index.js';
-import { type Activation, isShortHistory, isWorthSearching, type Reading, type Role, startBeforeOthers, startOfMirror, unreplicatedBefore } from '../decide/index.js';
+import {
+  type Activation,
+  isShortHistory,
+  isWorthSearching,
+  type Reading,
+  type Role,
+  startBeforeOthers,
+  startOfMirror,
+  unreplicatedBefore,
+} from '../decide/index.js';
 import { type ClusterView, sideOf } from './cluster-view.js';
 import type { Snapshot, StandbyDirection } from './direction.js';
 import { runReadings } from './reads.js';
@@ -60,7 +69,8 @@ async function startOfNew(
   if (!isWorthSearching(sideOf(from.cluster, name, sources.get(id)), destination)) return {};
   const start = await searchStart(direction, name, id, snapshot);
   if (start === undefined) return {};
-  if (isShortHistory(destination, start)) return { after: await read(startBeforeOthers(destination, start, from.cluster)) };
+  if (isShortHistory(destination, start))
+    return { after: await read(startBeforeOthers(destination, start, from.cluster)) };
   const known = await replicatorsTo(direction, id, earlier.keys(), snapshot);
   const sinceMs = new Map(Array.from(earlier.keys(), (one) => [one, known.get(one) ?? Number.POSITIVE_INFINITY]));
   const found = await read(unreplicatedBefore(destination, start, sinceMs));

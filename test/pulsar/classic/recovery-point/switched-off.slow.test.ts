@@ -8,7 +8,9 @@ vi.setConfig({ testTimeout: 60_000 });
 const FILE = { classicTopics: { [TOPIC]: { subscriptions: ['billing'], active: 'a' } } };
 
 const missingOf = (program: Program) =>
-  (program.status().problems ?? []).flatMap(({ code, place }) => (code === 'replicatorMissing' ? `${place.from} ${place.to}` : []));
+  (program.status().problems ?? []).flatMap(({ code, place }) =>
+    code === 'replicatorMissing' ? `${place.from} ${place.to}` : [],
+  );
 
 /** Returns a process that has started after `a` has lost its replicator. */
 async function restartedWithoutReplicator(stage: Stage): Promise<Program> {

@@ -402,21 +402,25 @@ for (const [quota, limitSize] of [
   ['no quota', -1],
   ['a large quota', 10_000_000],
 ] as const) {
-  story(`with ${quota}, a new mirror keeps and reports a message from before the replicator of the standby`, { isOneWay: true }, async (stage) => {
-    const { east, west, run } = stage;
-    west.publish('own', 1);
-    await wait(1);
-    const backlogQuota = { limitSize, limitTime: -1, policy: 'producer_request_hold' };
-    west.setPolicies({ replication: ['east', 'west'], backlogQuota });
-    west.broker.checkReplication();
-    east.publish('old', 1_200);
-    await wait(5);
-    east.consume();
-    const program = run();
-    await wait(100);
-    expect([west.subscriptions.length, west.open]).toEqual([1, ['own0']]);
-    expect(program.status().problems).toMatchObject([{ code: 'standbyKeepsMessages' }]);
-  });
+  story(
+    `with ${quota}, a new mirror keeps and reports a message from before the replicator of the standby`,
+    { isOneWay: true },
+    async (stage) => {
+      const { east, west, run } = stage;
+      west.publish('own', 1);
+      await wait(1);
+      const backlogQuota = { limitSize, limitTime: -1, policy: 'producer_request_hold' };
+      west.setPolicies({ replication: ['east', 'west'], backlogQuota });
+      west.broker.checkReplication();
+      east.publish('old', 1_200);
+      await wait(5);
+      east.consume();
+      const program = run();
+      await wait(100);
+      expect([west.subscriptions.length, west.open]).toEqual([1, ['own0']]);
+      expect(program.status().problems).toMatchObject([{ code: 'standbyKeepsMessages' }]);
+    },
+  );
 }
 
 story('a copy does not count as deleted while the acknowledged entries are read in parts', {}, async (stage) => {

@@ -115,51 +115,57 @@ async function clearBacklog(pair: Pair): Promise<void> {
 it.for([
   ['5.0', 0],
   ['4.0', 1],
-] as const)('a mirror on Pulsar %s keeps the messages that the active cluster never got, and no others', { timeout: 500_000 }, async ([, index], { onTestFinished }) => {
-  const [standby, active] = [opened[index]?.all[0], opened[1 - index]?.all[0]] as [Cluster, Cluster];
-  const tenant = `receipts-${standby.name}-${Date.now().toString(36)}`;
-  await sharedTenant([active, standby], tenant);
-  const pairOf = (name: string) => new Pair(active, standby, `${tenant}/${name}`);
-  const [off, cleared, healthy] = [pairOf('off'), pairOf('cleared'), pairOf('healthy')];
-  const pairs = [off, cleared, healthy];
-  const onEach = <T>(act: (pair: Pair) => Promise<T>) => Promise.all(pairs.map(act));
-  await onEach((pair) => pair.create());
-  const classicTopics = Object.fromEntries(pairs.map(({ topic }) => [topic, { subscriptions: ['billing'], active: active.name }]));
-  const more = { classicTopics, stateNamespace: `public/${tenant}` };
-  const start = async () => {
-    const started = await ReplicatorProcess.start({ clusters: [active, standby], more });
-    onTestFinished(async () => void (await started.stop()));
-    return started;
-  };
-  const first = await start();
-  await onEach(async (pair) => {
-    await expect.poll(() => pair.mirror(), WAIT).toBeDefined();
-    await pair.produce(1, 40);
-    await pair.process();
-    const subscriptionProperties = { 'isthmus.sends': expect.stringContaining('"sends":40') };
-    await expect.poll(() => pair.mirror(), WAIT).toMatchObject({ msgBacklog: 0, subscriptionProperties });
-  });
-  await first.stop();
+] as const)(
+  'a mirror on Pulsar %s keeps the messages that the active cluster never got, and no others',
+  { timeout: 500_000 },
+  async ([, index], { onTestFinished }) => {
+    const [standby, active] = [opened[index]?.all[0], opened[1 - index]?.all[0]] as [Cluster, Cluster];
+    const tenant = `receipts-${standby.name}-${Date.now().toString(36)}`;
+    await sharedTenant([active, standby], tenant);
+    const pairOf = (name: string) => new Pair(active, standby, `${tenant}/${name}`);
+    const [off, cleared, healthy] = [pairOf('off'), pairOf('cleared'), pairOf('healthy')];
+    const pairs = [off, cleared, healthy];
+    const onEach = <T>(act: (pair: Pair) => Promise<T>) => Promise.all(pairs.map(act));
+    await onEach((pair) => pair.create());
+    const classicTopics = Object.fromEntries(
+      pairs.map(({ topic }) => [topic, { subscriptions: ['billing'], active: active.name }]),
+    );
+    const more = { classicTopics, stateNamespace: `public/${tenant}` };
+    const start = async () => {
+      const started = await ReplicatorProcess.start({ clusters: [active, standby], more });
+      onTestFinished(async () => void (await started.stop()));
+      return started;
+    };
+    const first = await start();
+    await onEach(async (pair) => {
+      await expect.poll(() => pair.mirror(), WAIT).toBeDefined();
+      await pair.produce(1, 40);
+      await pair.process();
+      const subscriptionProperties = { 'isthmus.sends': expect.stringContaining('"sends":40') };
+      await expect.poll(() => pair.mirror(), WAIT).toMatchObject({ msgBacklog: 0, subscriptionProperties });
+    });
+    await first.stop();
 
-  await Promise.all([switchOff(off), clearBacklog(cleared), healthy.produce(100, SENT.length)]);
-  await off.produce(200, 5);
-  const processed = await onEach((pair) => pair.process());
-  const owed = processed.map((numbers) => SENT.filter((one) => !numbers.includes(one)));
-  expect(owed.map(({ length }) => length > 0)).toEqual([true, true, false]);
-  await onEach((pair) => pair.deleteOnActive());
+    await Promise.all([switchOff(off), clearBacklog(cleared), healthy.produce(100, SENT.length)]);
+    await off.produce(200, 5);
+    const processed = await onEach((pair) => pair.process());
+    const owed = processed.map((numbers) => SENT.filter((one) => !numbers.includes(one)));
+    expect(owed.map(({ length }) => length > 0)).toEqual([true, true, false]);
+    await onEach((pair) => pair.deleteOnActive());
 
-  const program = await start();
-  const reported = async () => {
-    // Consumers on the active cluster end the doubt that the load of the standby has raised.
-    await java.produce(active, off.topic, { first: 301, count: 1, batching: 'none' });
-    await off.consumeOn(active);
-    const { problems = [] } = await program.status();
-    return problems.flatMap(({ code, place }) => (code === 'standbyKeepsMessages' ? place.topic : [])).sort();
-  };
-  await expect.poll(reported, { timeout: 180_000, interval: 10_000 }).toEqual([cleared.topic, off.topic]);
-  await expect.poll(() => off.mirror(), WAIT).toMatchObject({ msgBacklog: SENT.length });
-  await program.stop();
-  const [keptOff, keptCleared, keptHealthy] = await onEach((pair) => pair.consumeOn(standby));
-  expect([keptOff, keptHealthy]).toEqual([SENT, []]);
-  expect(keptCleared).toEqual(expect.arrayContaining(owed[1] ?? SENT));
-});
+    const program = await start();
+    const reported = async () => {
+      // Consumers on the active cluster end the doubt that the load of the standby has raised.
+      await java.produce(active, off.topic, { first: 301, count: 1, batching: 'none' });
+      await off.consumeOn(active);
+      const { problems = [] } = await program.status();
+      return problems.flatMap(({ code, place }) => (code === 'standbyKeepsMessages' ? place.topic : [])).sort();
+    };
+    await expect.poll(reported, { timeout: 180_000, interval: 10_000 }).toEqual([cleared.topic, off.topic]);
+    await expect.poll(() => off.mirror(), WAIT).toMatchObject({ msgBacklog: SENT.length });
+    await program.stop();
+    const [keptOff, keptCleared, keptHealthy] = await onEach((pair) => pair.consumeOn(standby));
+    expect([keptOff, keptHealthy]).toEqual([SENT, []]);
+    expect(keptCleared).toEqual(expect.arrayContaining(owed[1] ?? SENT));
+  },
+);
