@@ -1,21 +1,35 @@
 /** Reads what the replicators to the active cluster have done, for the messages whose copies that cluster may have deleted. */
 import { isAfter } from '../../../modules/entry/index.js';
 import { allEnded, orUndefined } from '../../../platform/index.js';
-import { endOfCount, type Receipts, type SendCount, type Sender, sendCountOf } from '../decide/index.js';
-import type { ClusterView } from './cluster-view.js';
-import type { Planned, Snapshot } from './direction.js';
+import {
+  type ClassicPlan,
+  endOfCount,
+  type Receipts,
+  type SendCount,
+  type Sender,
+  sendCountOf,
+} from '../decide/index.js';
+import type { ClusterView, Partitions } from './cluster-view.js';
 
 interface Ends {
   readonly from: ClusterView;
   readonly to: ClusterView;
 }
 
+/** See `Snapshot`. */
+interface Origins {
+  readonly earlier: ReadonlyMap<string, Partitions | undefined>;
+  readonly silent: ReadonlySet<string>;
+}
+
+type Progress = Pick<ClassicPlan, 'lastOwn' | 'firstUndecided'> & { readonly name: string; readonly partition: number };
+
 /** Returns the `sinceMs` of `Receipts`. A third cluster that does not answer must not stop the syncing of the others. */
 export async function replicatorsTo(
   { from, to }: Ends,
   partition: number,
   origins: Iterable<string>,
-  { earlier, silent }: Snapshot,
+  { earlier, silent }: Origins,
 ): Promise<Receipts['sinceMs']> {
   const sinceMs = new Map<string, number>();
   for (const origin of origins) {
@@ -32,7 +46,7 @@ export async function replicatorsTo(
 export async function receiptsOf(
   { from, to }: Ends,
   { name, partition, origins }: { name: string; partition: number; origins: ReadonlySet<string> },
-  snapshot: Snapshot,
+  snapshot: Origins,
 ): Promise<Receipts> {
   const sinceMs = await replicatorsTo({ from, to }, partition, origins, snapshot);
   const senders = origins.has(to.cluster) ? await sendersOf({ from, to }, [partition]) : undefined;
@@ -62,7 +76,7 @@ export class SendCounts {
   constructor(private readonly ends: Ends) {}
 
   /** Call this after the plans were applied, and their marks were stored. */
-  async advance(all: ReadonlyMap<string, readonly Planned[]>): Promise<void> {
+  async advance(all: ReadonlyMap<string, readonly Progress[]>): Promise<void> {
     const { from, to } = this.ends;
     const waiting = new Map<string, Map<number, SendCount>>();
     for (const [name, plans] of all) waiting.set(name, await this.storeJudged(name, plans));
@@ -79,7 +93,7 @@ export class SendCounts {
   }
 
   /** A count is useless once its ledger is deleted, because only the ledgers show whether the topic was loaded again. */
-  private isOutdated({ name, partition, lastOwn }: Planned): boolean {
+  private isOutdated({ name, partition, lastOwn }: Progress): boolean {
     const { from, to } = this.ends;
     const stored = to.of(name).statistics.get(partition)?.sendCount;
     if (stored?.to !== from.cluster) return lastOwn !== undefined;
@@ -87,7 +101,7 @@ export class SendCounts {
   }
 
   /** Returns the counts that go on waiting. */
-  private async storeJudged(name: string, plans: readonly Planned[]): Promise<Map<number, SendCount>> {
+  private async storeJudged(name: string, plans: readonly Progress[]): Promise<Map<number, SendCount>> {
     const waiting = new Map(this.waiting.get(name));
     const changes = new Map<number, { readonly sendCount: SendCount }>();
     for (const { partition, firstUndecided } of plans) {
