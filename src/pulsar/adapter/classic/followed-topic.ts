@@ -1,10 +1,10 @@
 /** The subscriptions of a classic topic that Pulsar's own replicator copies. All requests need only the right to consume. */
 import { z } from 'zod';
-import { hasQuota, lacksPosition } from '../../../core/comparison/index.js';
+import { lacksPosition } from '../../../core/comparison/index.js';
 import { isSelectable, namespaceOf } from '../../../core/selection/index.js';
 import { LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
 import { getOrCreate, systemClock } from '../../../platform/index.js';
-import type { Stored, Usage } from '../../classic/decide/index.js';
+import { fitsQuota, type Stored, type Usage } from '../../classic/decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../../classic/ports/index.js';
 import {
   byPartition,
@@ -14,6 +14,7 @@ import {
   objectOf,
   persistentPath,
   quotaOf,
+  reader,
   subscriptionInPath,
   TOO_LARGE,
   withOmitted,
@@ -41,6 +42,11 @@ const SUBSCRIPTION = z.object({
   isReplicated: z.boolean().catch(false),
   subscriptionProperties: z.record(z.string(), z.string()).nullish(),
 });
+
+const SENDS = z.object({
+  replication: z.record(z.string(), z.object({ msgOutCount: z.number().optional() })).nullish(),
+});
+const STORAGE = z.object({ storageSize: z.number().catch(Number.POSITIVE_INFINITY) });
 
 type OnOmitted = Parameters<FollowedTopic['partitions']>[0];
 type Connection = Omit<PositionOptions, 'cluster' | 'topic'> & Record<'name' | 'subscriptionPrefix', string>;
@@ -100,6 +106,12 @@ export class PulsarFollowedTopic implements FollowedTopic {
         ? new Map([[0, required(await read(0), this.cluster)]])
         : required(await withOmitted(reported, read, onOmitted), this.cluster);
     return new Map(Array.from(all, ([id, one]) => this.partitionOf(id, one)));
+  }
+
+  async sendsTo(partition: number, cluster: string): Promise<number | undefined> {
+    const path = `${persistentPath(this.nameOf(partition))}/stats?subscriptionBacklogSize=false&excludeConsumers=true`;
+    const { replication } = required(await this.options.admin.read(path, reader(SENDS)), this.cluster);
+    return replication?.[cluster]?.msgOutCount;
   }
 
   read(...[partition, range, visit, signal]: Parameters<FollowedTopic['read']>): Promise<void> {
@@ -167,10 +179,15 @@ export class PulsarFollowedTopic implements FollowedTopic {
     if (answer.type !== 'notFound') required(answer, `${subscription} on ${this.cluster}`);
   }
 
-  async hasQuota(): Promise<boolean> {
+  async fitsQuota(partition: number): Promise<boolean> {
     const { admin } = this.options;
-    const [first = {}] = required(await admin.classic.statistics(this.topic), this.cluster).partitions.values();
-    return quotaOf(admin, this.topic, first).then(hasQuota, () => true);
+    const statistics =
+      required(await admin.classic.statistics(this.topic), this.cluster).partitions.get(partition) ?? {};
+    const { storageSize } = STORAGE.parse(statistics);
+    return quotaOf(admin, this.topic, statistics).then(
+      (quota) => fitsQuota(storageSize, quota),
+      () => false,
+    );
   }
 
   async lacksPositions(): Promise<boolean> {
@@ -196,8 +213,8 @@ export class PulsarFollowedTopic implements FollowedTopic {
 
   private partitionOf(partition: number, statistics: unknown): readonly [number, ClassicPartition] {
     const [cursors, progress] = [parseCursors(statistics), parseProgress(statistics)];
-    const { createdAtMs, subscribedAtMs } = this.created.of(this.nameOf(partition), progress.oldestLedger, statistics);
-    return [partition, { createdAtMs, subscribedAtMs, ...cursors, ...progress }];
+    const times = this.created.of(this.nameOf(partition), progress.oldestLedger, statistics);
+    return [partition, { ...times, ...cursors, ...progress }];
   }
 
   private nameOf(partition: number): string {

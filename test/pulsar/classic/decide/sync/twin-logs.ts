@@ -182,6 +182,7 @@ export class Log implements FollowedTopic {
           added: this.added,
           createdAtMs: async () => this.createdAtMs,
           subscribedAtMs: async () => undefined,
+          replicatingSinceMs: async () => 0,
         },
       ],
     ]);
@@ -194,8 +195,9 @@ export class Log implements FollowedTopic {
   readonly create = () => expect.unreachable();
   readonly rewind = () => expect.unreachable();
   readonly isLost = () => expect.unreachable();
-  readonly hasQuota = () => expect.unreachable();
+  readonly fitsQuota = () => expect.unreachable();
   readonly remove = () => expect.unreachable();
+  readonly sendsTo = async () => undefined;
   readonly lacksPositions = async () => this.isOld;
   readonly expiryMs = () => expect.unreachable();
 
