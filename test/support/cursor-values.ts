@@ -26,7 +26,15 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
   const fields: {
     readonly [Name in Exclude<
       keyof Fields,
-      'remoteCreatedAtMs' | 'searchedTo' | 'noted' | 'beganAtMs' | 'floors' | 'copyRun' | 'firstStart' | 'range'
+      | 'remoteCreatedAtMs'
+      | 'searchedTo'
+      | 'noted'
+      | 'beganAtMs'
+      | 'floors'
+      | 'copyRun'
+      | 'firstStart'
+      | 'range'
+      | 'owed'
     >]: fc.Arbitrary<Fields[Name]>;
   } = {
     session: fc.oneof({ withCrossShrink: true }, fc.integer({ min: 1, max: 5 }), fc.constant(Number.MAX_SAFE_INTEGER)),

@@ -35,6 +35,7 @@ export * from './cursor/cursor-record.js';
 export { buffersChecksum, deletedAt, type Evidence, entryChecksum, publishTimeOf } from './cursor/evidence.js';
 export * from './cursor/gc-gate.js';
 export * from './cursor/losses.js';
+export { OWED_LEDGERS, owedIn } from './cursor/owed-entries.js';
 export { areParentsDrained, hasStartedChild } from './cursor/parent-gate.js';
 export * from './cursor/reset.js';
 export * from './cursor/restores.js';

@@ -14,7 +14,15 @@ import {
   record,
   versioned,
 } from '../../forms/index.js';
-import type { CopyRun, CursorRecord, RemoteSegmentId, SealCheck, SeenFloor, StepBack } from './cursor-record.js';
+import type {
+  CopyRun,
+  CursorRecord,
+  OwedEntries,
+  RemoteSegmentId,
+  SealCheck,
+  SeenFloor,
+  StepBack,
+} from './cursor-record.js';
 import type { SourceLoss } from './losses.js';
 import type { CursorProgress } from './sharing.js';
 
@@ -44,6 +52,7 @@ const PROGRESS: Members<CursorProgress> = {
   copyRun: optional(
     record<CopyRun>({ after: optional(position), upTo: position, lowest: position, earliestMs: integer }),
   ),
+  owed: optional(record<OwedEntries>({ after: optional(position), last: list(position) })),
 };
 
 /** @internal */
@@ -88,6 +97,7 @@ const CURSOR = versioned(
     floors: optional(list(record<SeenFloor>({ range, watermark: position, heldIn: optional(remoteSegmentId) }))),
     sealCheck: optional(record<SealCheck>({ segmentId: integer, createdAtMs: integer, sealed: list(integer) })),
     copyRun: PROGRESS.copyRun,
+    owed: PROGRESS.owed,
     renamed: optional(record<NonNullable<CursorRecord['renamed']>>({ atMs: integer, after: optional(position) })),
     stepBack: optional(stepBack),
     earlierStepBacks: optional(stepBack),

@@ -61,6 +61,14 @@ export interface CopyRun {
   readonly earliestMs: number;
 }
 
+/** The entries that a cursor has passed, and that the remote should have. Markers and copies from other clusters are not among them. @internal */
+export interface OwedEntries {
+  /** Nothing is known about the entries up to this position. */
+  readonly after?: SourcePosition | undefined;
+  /** The last such entry of each later ledger that had one, ascending. */
+  readonly last: readonly SourcePosition[];
+}
+
 /** How far one source segment is replicated to one remote cluster. A `CursorStore` keeps one for each source segment. */
 export interface CursorRecord {
   /** The fencing token: it increases whenever a process takes over the segment. The store rejects writes with a lower value. */
@@ -149,6 +157,8 @@ export interface CursorRecord {
   readonly noted?: SourcePosition;
   /** See `copyRunOf`. A store may leave the field out. @internal */
   readonly copyRun?: CopyRun;
+  /** See `owedIn`. If a store leaves the field out, the audit can miss that the source has deleted entries. @internal */
+  readonly owed?: OwedEntries;
   /** Only in the cursor of a deleted segment 0, see `beginningOf`. A store may leave the field out. @internal */
   readonly beganAtMs?: number;
   /**

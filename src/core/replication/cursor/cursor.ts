@@ -12,6 +12,7 @@ import type { ResolvedOptions } from '../segment/segment-events.js';
 import { CopyRuns } from './copy-run.js';
 import type { CursorRecord } from './cursor-record.js';
 import { isAlarming, type SourceLoss, withLoss } from './losses.js';
+import { OwedLedgers } from './owed-entries.js';
 import { Sharing } from './sharing.js';
 
 /** The fields of a cursor record that describe its checkpoints in the remote segments. */
@@ -78,6 +79,7 @@ export class Cursor {
   caughtUpAtMs: number | undefined;
   readonly sharing: Sharing;
   copyRuns: CopyRuns;
+  owed: OwedLedgers;
   private emptyUpTo: SourcePosition | undefined;
   /** The last entry before `emptyUpTo` that was unsettled, and the value to store until the cursor has passed that entry. */
   private beforeEmpty: { readonly entry: SourcePosition; readonly emptyUpTo: SourcePosition | undefined } | undefined;
@@ -102,6 +104,7 @@ export class Cursor {
   ) {
     this.sharing = new Sharing(options.cursorEntries);
     this.copyRuns = new CopyRuns(record);
+    this.owed = new OwedLedgers(record);
     this.settled = record.settled;
     this.settledAtMs = record.settledAtMs;
     const { session, createdAtMs, firstNewSegmentId } = record;
@@ -142,6 +145,7 @@ export class Cursor {
     this.beforeEmpty = undefined;
     this.durableSkips = [];
     this.copyRuns = new CopyRuns();
+    this.owed = new OwedLedgers();
   }
 
   /** The position after which the source may have entries that this cursor has not passed. */
@@ -242,6 +246,7 @@ export class Cursor {
       ...(caughtUpAtMs === undefined ? {} : { caughtUpAtMs }),
       ...(losses === undefined ? {} : { losses }),
       ...(this.copyRuns.latest && { copyRun: this.copyRuns.latest }),
+      ...(settled && { owed: this.owed.current }),
       ...checkpoints.current(),
     };
     this.unwritten = 0;

@@ -9,9 +9,18 @@ export const SHARED_LIMITS = { ms: 45_000, bytes: 256 * 1024 };
 /** It also follows after this time without progress. Later, other processes would take the backlog for a lag. */
 export const SHARED_QUIET_MS = 8_000;
 
-const PROGRESS = ['settled', 'settledAtMs', 'caughtUpAtMs', 'lastRead', 'noted', 'lastCopies', 'copyRun'] as const;
+const PROGRESS = [
+  'settled',
+  'settledAtMs',
+  'caughtUpAtMs',
+  'lastRead',
+  'noted',
+  'lastCopies',
+  'copyRun',
+  'owed',
+] as const;
 
-/** The members of a cursor record that a shared write stores. The published declarations lack `noted` and `copyRun`. */
+/** The members of a cursor record that a shared write stores. The published declarations lack the internal ones. */
 export type CursorProgress = Pick<CursorRecord, keyof CursorRecord & (typeof PROGRESS)[number]>;
 
 /** True if a shared write can stand for a record. It leaves the checkpoints where they were, which only makes a search longer. */

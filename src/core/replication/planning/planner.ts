@@ -241,6 +241,7 @@ export class Planner {
     if (reason === 'operator') this.state.notice({ type: 'skipped', position, reason });
     this.chunking.passed(record);
     record.needsPlan = false;
+    record.isLeftOut = true;
     if (reason === 'expired') this.state.expired(position);
     if (reason === 'expired' || reason === 'operator') this.state.passedOver(record);
     // If the skipped entry still has pending sends, it is settled later, when their results arrive.

@@ -32,6 +32,8 @@ export interface EntryRecord {
   message: ChunkedMessage | undefined;
   /** True if the entry is a chunk of a message that cannot become complete, because another chunk is missing. */
   isAlone: boolean;
+  /** True if the remote is not to get the entry. */
+  isLeftOut?: boolean;
   /** Only for a copy from the remote. */
   original?: Original | undefined;
 }

@@ -305,8 +305,9 @@ export class SegmentReplicator {
     const before = this.state.window.size;
     const { found, cursor, nowMs } = this.state;
     const { hasCopies } = found;
-    const last = this.state.window.trim((position, { original }) => {
+    const last = this.state.window.trim((position, { original, isLeftOut }) => {
       if (hasCopies) found.passed(position);
+      if (!isLeftOut) cursor.owed.add(position);
       if (original === undefined) cursor.copyRuns.interrupt(position);
       else cursor.copyRuns.addCopy(position, original, nowMs);
     });
