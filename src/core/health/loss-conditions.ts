@@ -1,8 +1,8 @@
 /** Turns the losses and the steps back in time that the cursors report into conditions. They stand until an operator accepts them. */
 import { formatSourcePosition, hasReached, LAST_ID, type SourcePosition } from '../../modules/entry/index.js';
-import { DELETED_PARENTS, RESTORED_REMOTE, UNCHECKED_PRUNING } from '../replication/index.js';
+import { DELETED_PARENTS, REPLACED_REMOTE, RESTORED_REMOTE, UNCHECKED_PRUNING } from '../replication/index.js';
 import type { DirectionFacts, SegmentFacts, SegmentLoss, StepBackFacts } from './facts.js';
-import { commandFor } from './remedies.js';
+import { commandFor, type Remedy, type StoppedPlace } from './remedies.js';
 import type { Condition, DirectionLag } from './types.js';
 
 /** A report that needs no operator is shown for a day, so that it is seen even if it happened at night. */
@@ -38,7 +38,8 @@ export function* lossConditions(direction: DirectionFacts, nowMs: number): Itera
   const command = commandFor('accept-loss', place);
   for (const loss of standing(losses, acceptedUpToMs)) {
     const code = loss.certainty === 'certain' ? 'messagesLost' : 'messagesMaybeLost';
-    yield { code, place, cause: lossText(direction, loss, stepBacks), command };
+    const advice = loss.cause === REPLACED_REMOTE ? refillAdvice(place) : { command };
+    yield { code, place, cause: lossText(direction, loss, stepBacks), ...advice };
   }
   const stray = direction.segments.find(({ keyOutsideRangeAtMs }) => isShown(keyOutsideRangeAtMs, nowMs));
   if (stray !== undefined) {
@@ -58,11 +59,21 @@ export function* lossConditions(direction: DirectionFacts, nowMs: number): Itera
   }
 }
 
+function refillAdvice(place: StoppedPlace): Remedy {
+  const { from, to } = place;
+  return {
+    remedy: `if ${to} is to stay without them, accept the loss, or delete the topic on ${from} too and create it again. To send again what ${from} still has, which then arrives after later messages`,
+    command: [...commandFor('reset', place), '--from', 'earliest'],
+  };
+}
+
 type Pair = Pick<DirectionFacts, 'from' | 'to'>;
 
 export function lossText({ from, to }: Pair, loss: SegmentLoss, stepBacks: readonly StepBackFacts[]): string {
   const entries = `entries of segment ${loss.segmentId}${rangeText(loss)}`;
   const isCertain = loss.certainty === 'certain';
+  if (loss.cause === REPLACED_REMOTE)
+    return `the topic was deleted and created again on ${to}, so it lacks the messages that ${from} had sent before`;
   if (loss.cause === UNCHECKED_PRUNING)
     return `${to} has pruned a segment before its copies were checked. If ${to} was restored before that, it lacks entries of segment ${loss.segmentId} of ${from} or of its parents. If not, nothing is lost`;
   if (loss.cause === DELETED_PARENTS)

@@ -251,6 +251,8 @@ async function doubtAboutLosses(
   sinceMs: number,
 ): Promise<string | undefined> {
   for (const [segmentId, record] of cursors) {
+    // A destination that was created again has lost only copies, and the comparison finds those.
+    if (segmentId === ACCEPTED_ID) continue;
     const segment = layout.segments.get(segmentId);
     const loss = (segment === undefined ? record : recordOf(segment, cursors))?.losses?.find(
       (one) => one.atMs >= sinceMs && (isAlarming(one) || one.atMs > (cursors.get(ACCEPTED_ID)?.acceptedUpToMs ?? -1)),

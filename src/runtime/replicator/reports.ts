@@ -18,8 +18,13 @@ export function stepBacksOf(
 export function openLosses(records: ReadonlyMap<number, CursorRecord>): NonNullable<ReplicatorStatus['losses']> {
   const acceptedUpToMs = records.get(ACCEPTED_ID)?.acceptedUpToMs ?? -1;
   return [...records].flatMap(([segmentId, { losses = [] }]) =>
-    losses.filter(({ atMs }) => atMs > acceptedUpToMs).map((loss) => ({ segmentId, ...loss })),
+    losses.filter(({ atMs }) => atMs > acceptedUpToMs).map((loss) => lossOf(segmentId, loss)),
   );
+}
+
+/** A loss of the whole direction is shown as one of its first segment. */
+export function lossOf(recordId: number, loss: SourceLoss): SourceLoss & { readonly segmentId: number } {
+  return { segmentId: recordId === ACCEPTED_ID ? 0 : recordId, ...loss };
 }
 
 export function hasOpenReports(records: ReadonlyMap<number, CursorRecord>): boolean {
@@ -47,6 +52,7 @@ export async function acceptLosses(cursors: CursorStore): Promise<{
   const losses = openLosses(records);
   // The time comes from the reports, because the clock of this machine may differ from that of the replicator.
   const acceptedUpToMs = Math.max(beforeMs, ...[...losses, ...stepBacks].map(({ atMs }) => atMs));
-  if (acceptedUpToMs > beforeMs) await cursors.write(new Map([[ACCEPTED_ID, { ...sessionRecord(0), acceptedUpToMs }]]));
+  const accepted = { ...(records.get(ACCEPTED_ID) ?? sessionRecord(0)), acceptedUpToMs };
+  if (acceptedUpToMs > beforeMs) await cursors.write(new Map([[ACCEPTED_ID, accepted]]));
   return { losses, stepBacks };
 }

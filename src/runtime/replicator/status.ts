@@ -4,7 +4,7 @@ import { timeOfDay } from '../../platform/index.js';
 import type { SegmentDriver, SegmentStatus } from '../segment/driver.js';
 import type { BacklogPolls } from './backlog-polls.js';
 import type { OwnershipHost } from './ownership.js';
-import { hasOpenReports, stepBacksOf } from './reports.js';
+import { hasOpenReports, lossOf, stepBacksOf } from './reports.js';
 import type { ReplicatorStatus } from './types.js';
 
 /** For this time after its creation, a segment may lack a measurement, in milliseconds. */
@@ -72,7 +72,7 @@ function lossesOf(
   for (const [segmentId, { losses }] of records) if (losses !== undefined) bySegment.set(segmentId, losses);
   for (const { segmentId, losses } of own) if (losses !== undefined) bySegment.set(segmentId, losses);
   return [...bySegment]
-    .flatMap(([segmentId, losses]) => losses.map((loss) => ({ segmentId, ...loss })))
+    .flatMap(([segmentId, losses]) => losses.map((loss) => lossOf(segmentId, loss)))
     .sort((a, b) => a.atMs - b.atMs);
 }
 

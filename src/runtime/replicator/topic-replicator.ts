@@ -13,6 +13,7 @@ import {
   mayBeRestored,
   type Rewinds,
   recordOf,
+  replacedRemoteReport,
   resumedRecord,
   type Takeover,
   takeoverOf,
@@ -69,6 +70,11 @@ const MISSING_TRANSLATOR: SchemaTranslator = {
   }),
 };
 
+interface FirstLayouts {
+  source?: Layout;
+  remote?: RemoteTopicLayout;
+}
+
 export class TopicReplicator implements Run {
   /** The segments that this process replicates. None of them is among the unclaimed ones of `ownership`. */
   private readonly segments = new Map<number, SegmentDriver>();
@@ -83,6 +89,8 @@ export class TopicReplicator implements Run {
   private sourceLayout: Layout | undefined;
   private firstSourceEpoch: number | undefined;
   private remoteLayout: RemoteTopicLayout | undefined;
+  /** Undefined once they are compared with the cursors. A remote with dedup windows needs no report, because it is refilled. */
+  private firstLayouts: FirstLayouts | undefined;
   private readonly tasks: Tasks;
   private readonly clock: Clock;
   private readonly context: SegmentContext;
@@ -114,6 +122,7 @@ export class TopicReplicator implements Run {
     this.clock = clock;
     this.routing = options.move && new MoveRouting(options.move);
     this.tasks = new Tasks();
+    this.firstLayouts = remote.supports.dedup === 'readBack' ? {} : undefined;
     this.pacing = new Pacing(clock, () => this.isIdle, ports.cursors.shared?.isActive);
     this.host = {
       source,
@@ -422,10 +431,26 @@ export class TopicReplicator implements Run {
         const { cluster, supports } = this.ports.remote;
         if (!this.continues(cluster, this.remoteLayout, layout, mayBeRestored(layout, supports))) return;
         recovered();
+        await this.compareTopics({ remote: layout });
         if (this.routing === undefined) this.useRemote(layout);
         else if (!this.route(this.routing.see({ remote: layout }))) return;
       }
     });
+  }
+
+  /** Call this with each layout before the segments get it, because their next cursors no longer name a deleted remote topic. */
+  private async compareTopics(seen: FirstLayouts): Promise<void> {
+    if (this.firstLayouts === undefined) return;
+    const { source, remote } = Object.assign(this.firstLayouts, seen);
+    if (source === undefined || remote === undefined) return;
+    const { cursors } = this.ownership;
+    const isSuspected = replacedRemoteReport(source, remote, this.records) !== undefined;
+    const stored = isSuspected ? await cursors.load() : undefined;
+    const changed = stored && replacedRemoteReport(source, remote, stored);
+    if (changed !== undefined) await cursors.write(new Map([[ACCEPTED_ID, changed]]));
+    const record = changed ?? stored?.get(ACCEPTED_ID);
+    if (record !== undefined) this.context.written(ACCEPTED_ID, record);
+    this.firstLayouts = undefined;
   }
 
   private useRemote(layout: RemoteTopicLayout): void {
@@ -493,6 +518,7 @@ export class TopicReplicator implements Run {
       for await (const layout of source.layouts(signal)) {
         if (!this.continues(source.cluster, this.sourceLayout, layout)) return;
         recovered();
+        await this.compareTopics({ source: layout });
         if (this.routing !== undefined && !this.route(this.routing.see({ source: layout }))) return;
         this.sourceLayout = layout;
         this.firstSourceEpoch ??= layout.epoch;

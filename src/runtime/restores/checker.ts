@@ -1,6 +1,13 @@
 /** Decides when one source segment looks for a step back of its clusters, and ends its replication if there is one. */
 
-import { type ContinuityFacts, hasCopy, type LastCopy, type Rewinds, recordOf } from '../../core/replication/index.js';
+import {
+  type ContinuityFacts,
+  firstCopies,
+  hasCopy,
+  type LastCopy,
+  type Rewinds,
+  recordOf,
+} from '../../core/replication/index.js';
 import { earliest, isAfter } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
 import type { SourceSegment } from '../../modules/fit-checks/index.js';
@@ -150,6 +157,16 @@ export class StepBackChecker {
     return firstNameCopies(this.record()).some(({ segmentId }) =>
       lastCopies.some((copy) => copy.segmentId === segmentId && isAfter(copy.position, renamed?.after)),
     );
+  }
+
+  /**
+   * True if a cursor has the first copy of some keys of a segment with parents. Once it is stored, that copy vouches for the parents.
+   * But the remote may have been restored between the check of the lane and that send.
+   */
+  addsFirstCopy({ lastCopies = [] }: CursorRecord): boolean {
+    const { remote, sourceLayout } = this.context;
+    const hasParents = (sourceLayout()?.segments.get(this.segment.segmentId)?.createdAtEpoch ?? 0) > 0;
+    return hasParents && remote.supports.dedup === 'window' && firstCopies(lastCopies, this.record()).length > 0;
   }
 
   /** Checks in the background. Only this finds a step back while nothing is read or sent. */

@@ -10,6 +10,7 @@ import {
   holdersOf,
   type LastCopy,
   publishTimeOf,
+  RecentNumbers,
   type SeenFloor,
   type StepBack,
   segmentFact,
@@ -41,6 +42,7 @@ export class SegmentEvidence {
   /** The creation times of the remote segments that had floors and no watermark, by id. */
   private readonly floored: Record<number, number>;
   private floors: readonly SeenFloor[];
+  private readonly numbers = new RecentNumbers();
 
   constructor(
     private readonly record: CursorRecord,
@@ -59,17 +61,23 @@ export class SegmentEvidence {
     this.floors = record.floors ?? [];
   }
 
-  /** Call this with the result of each read. */
-  read(entries: readonly StoredEntry[]): void {
+  /** Call this with the result of each read. `mayBeCleared` is true if an operator can clear the backlog without a record. */
+  read(entries: readonly StoredEntry[], mayBeCleared = false): void {
     const last = entries.at(-1);
     if (last === undefined || !hasReached(last.position, this.lastRead?.position)) return;
     const publishedUpToMs = Math.max(this.lastRead?.publishedUpToMs ?? 0, publishTimeOf(last.bytes));
-    this.lastRead = { position: last.position, checksum: entryChecksum(last.bytes), publishedUpToMs };
+    const before = this.lastRead?.position;
+    if (mayBeCleared) this.numbers.add(entries.filter(({ position }) => isAfter(position, before)));
+    const { numbering } = this.numbers;
+    const { position, bytes } = last;
+    this.lastRead = { position, checksum: entryChecksum(bytes), publishedUpToMs, ...(numbering && { numbering }) };
   }
 
   /** Call this when the cursor passes entries that the source has deleted. */
   skipped(upTo: SourcePosition): void {
-    if (!hasReached(this.lastRead?.position, upTo)) this.lastRead = { ...this.lastRead, ...deletedAt(upTo) };
+    if (hasReached(this.lastRead?.position, upTo)) return;
+    const { numbering: _, ...rest } = this.lastRead ?? {};
+    this.lastRead = { ...rest, ...deletedAt(upTo) };
   }
 
   /** Call this with the result of each send. */

@@ -5,6 +5,7 @@
  * - a time to live, a quota or an expiry that the outage has exceeded, also if the limit has been removed since;
  * - a subscription that was missing, that something else has moved, or of which the broker has counted expired messages;
  * - a restored destination;
+ * - a trace of entries in the range, which only an operator can have cleared;
  * - limits that cannot be read, unless the outage was brief.
  */
 
@@ -23,6 +24,7 @@ import { orUndefined, RETRY, retry, timeOfDay } from '../../platform/index.js';
 import type { Clock, CursorRecord, Random } from '../../ports/index.js';
 import type { Source } from '../source.js';
 import { ask, type FactSources } from './ask.js';
+import { traceIn } from './traces.js';
 
 export interface GapPorts {
   readonly source: Source;
@@ -47,6 +49,12 @@ const BRIEF_MS = 120_000;
 const CAUSES: Partial<Record<Fact<'cursor'>, string>> = {
   behind: RESTORED_REMOTE,
   overtaken: 'a time to live, a quota or an operator has moved the subscription past them',
+};
+
+const TRACES: Partial<Record<Fact<'trace'>, string>> = {
+  read: 'the backlog of the subscription was cleared or skipped',
+  numbers:
+    'the sequence ids of a producer jump there, so the backlog of the subscription was probably cleared or skipped',
 };
 
 /** The entries after the place were published after this time. */
@@ -88,7 +96,7 @@ type RangeSources = FactSources<'deletedRange'>;
 export async function judgeGap(
   ports: GapPorts,
   place: GapPlace,
-  sources: Pick<RangeSources, 'gap' | 'cursor'> & Partial<Pick<RangeSources, 'absence'>>,
+  sources: Pick<RangeSources, 'gap' | 'cursor'> & Partial<Pick<RangeSources, 'absence' | 'trace'>>,
 ): Promise<SourceLoss | 'passed' | undefined> {
   const { source, clock } = ports;
   let limit: Limit | undefined;
@@ -103,13 +111,15 @@ export async function judgeGap(
       const atMs = source.notes ? caughtUpAtMs(ports, place) : source.idleness.emptyAtMs(place.segmentId, place.from);
       return timeOfDay(clock) - (atMs ?? Number.NEGATIVE_INFINITY) < BRIEF_MS ? 'brief' : 'long';
     },
+    trace: () => traceIn(ports, place),
     ...sources,
   });
   // An outage may have ended while the other facts were read.
   if (when.limit && limit?.hasFailed && (await orUndefined(async () => source.limits?.discardRules(place.segmentId))))
     return judgeGap(ports, place, sources);
   if (answer !== 'lost' && answer !== 'maybeLost') return answer === 'passed' ? answer : undefined;
-  const cause = when.limit ? limit?.cause : CAUSES[when.cursor?.[0] ?? 'current'];
+  const shown = CAUSES[when.cursor?.[0] ?? 'current'] ?? TRACES[when.trace?.[0] ?? 'none'];
+  const cause = when.limit ? limit?.cause : shown;
   const certainty = answer === 'lost' ? 'certain' : 'possible';
   return {
     certainty,
@@ -132,6 +142,7 @@ export async function lossIn(
   const isSkipped = async () => held === 'entries' && hasReached(await ports.source.acknowledged(segmentId), upTo);
   const loss = await judgeGap(ports, place, {
     gap: async () => (isKnown || (await isSkipped()) ? held : 'beginning'),
+    trace: () => traceIn(ports, place, upTo),
     async cursor() {
       const { side, to } = record.stepBack ?? {};
       const notes = await ports.source.notes?.load();

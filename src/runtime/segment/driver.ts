@@ -569,7 +569,7 @@ export class SegmentDriver {
     const { segmentId } = this.segment;
     try {
       if (due.drained) await this.checker.checkDrained(due);
-      else if (this.checker.dropsFirstName(due)) await this.checker.checkBoth(false);
+      else if (this.checker.dropsFirstName(due) || this.checker.addsFirstCopy(due)) await this.checker.checkBoth(false);
       else if (this.failing.has('write')) await this.checker.checkUnstored();
       // No write follows that of a drained segment, so it must have the result of its check.
       const { evidence } = this.checker;

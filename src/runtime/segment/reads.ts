@@ -104,7 +104,7 @@ export class SegmentReads {
       owner.onOutcome(undefined);
       if (judged === 'passed') owner.onPassed();
       owner.backlog.delivered(entries);
-      owner.checker.evidence.read(entries);
+      owner.checker.evidence.read(entries, source.notes !== undefined);
       const arrived = () => {
         this.rateLimited = undefined;
         this.pending = undefined;

@@ -23,6 +23,7 @@ const VALUES = {
   cursor: ['current', 'outdated', 'behind', 'overtaken', 'unknown'],
   limit: ['none', 'struck', 'unreadable'],
   absence: ['brief', 'long'],
+  trace: ['read', 'numbers', 'none'],
 } as const satisfies { [Name in FactName]: readonly ContinuityFacts[Name][] };
 
 /** Each question with each combination of its facts. */
@@ -56,8 +57,8 @@ it('a gap of unknown content is always reported if a limit or a restore can have
 });
 
 it('nothing is reported without a cause, however long the absence was', () => {
-  const lacksCause = ({ gap, limit, cursor }: ContinuityFacts) =>
-    gap !== 'entries' && gap !== 'kept' && limit === 'none' && cursor === 'current';
+  const lacksCause = ({ gap, limit, cursor, trace = 'none' }: ContinuityFacts) =>
+    gap !== 'entries' && gap !== 'kept' && limit === 'none' && cursor === 'current' && trace === 'none';
   expect(answersIf((facts) => isSameLog(facts) && lacksCause(facts))).toEqual(new Set(['continues', 'passed']));
 });
 

@@ -35,6 +35,8 @@ export interface ContinuityFacts {
   readonly limit?: 'none' | 'struck' | 'unreadable';
   /** `brief`: the segment is known to have had no further entry less than two minutes ago. */
   readonly absence?: 'brief' | 'long';
+  /** A sign that the range had entries. `read`: a process has read one. `numbers`: the sequence ids of a producer jump across it. */
+  readonly trace?: 'read' | 'numbers' | 'none';
 }
 
 export type FactName = keyof ContinuityFacts;
@@ -54,7 +56,7 @@ export const QUESTIONS = {
   /** Why is the subscription after the cursor? */
   subscription: ['segment', 'gap', 'cursor', 'limit'],
   /** Did a deleted range have entries that the destination lacks? */
-  deletedRange: ['gap', 'cursor', 'limit', 'absence'],
+  deletedRange: ['gap', 'cursor', 'limit', 'absence', 'trace'],
   /** Can a restored destination lack the copies of parent segments that the source has deleted? */
   deletedParents: ['gap', 'cursor'],
 } as const satisfies Record<string, readonly FactName[]>;
@@ -100,6 +102,8 @@ export const CONTINUITY: readonly Verdict[] = [
   row({ gap: ['unknown', 'beginning'], limit: ['struck'] }, 'maybeLost', 'a limit can have deleted entries'),
   row({ gap: ['unknown', 'beginning'], cursor: ['behind'] }, 'maybeLost', 'the destination was restored'),
   row({ gap: ['unknown'], cursor: ['overtaken'] }, 'maybeLost', 'a limit or an operator has moved the subscription'),
+  row({ gap: ['unknown'], trace: ['read'] }, 'maybeLost', 'an entry of the range was read'),
+  row({ gap: ['unknown'], trace: ['numbers'] }, 'maybeLost', 'a producer has used sequence ids that no entry has'),
   row({ gap: ['unknown'], absence: ['brief'] }, 'continues', 'no known limit deletes entries so soon'),
   row({ gap: ['unknown'], limit: ['unreadable'] }, 'maybeLost', 'the limits of the source cannot be read'),
   row(

@@ -1,9 +1,8 @@
 /** A dedup window may forget a source segment once a descendant has sent to it. The missing watermark then shows no restore. */
 import { hasReached } from '../../../modules/entry/index.js';
 import type { Layout, Segment } from '../../../modules/layout/index.js';
-import { overlaps } from '../../../modules/ring/index.js';
 import type { CursorRecord, LastCopy } from '../cursor/cursor-record.js';
-import type { CopyPlace } from '../cursor/restores.js';
+import { type CopyPlace, sharesKeys } from '../cursor/restores.js';
 import type { FactsFor } from './decision.js';
 import { vouchesForParents } from './rewinds.js';
 
@@ -49,10 +48,4 @@ export function descendantsOf(layout: Layout | undefined, segmentId: number): Se
     descendants.push(segment);
   }
   return descendants;
-}
-
-/** True if two copies are in the same remote segment, or in segments of which one has replaced the other. */
-function sharesKeys(one: CopyPlace, other: CopyPlace): boolean {
-  const [range, otherRange] = [one, other].map((copy) => ('range' in copy ? copy.range : undefined));
-  return range && otherRange ? overlaps(range, otherRange) : one.segmentId === other.segmentId;
 }

@@ -7,6 +7,7 @@ import { DELETED_PARENTS, withLoss } from '../cursor/losses.js';
 import {
   afterRemoteWentBack,
   afterSourceWentBack,
+  firstCopies,
   hasCopy,
   replicatedUpTo,
   stepBack,
@@ -127,7 +128,10 @@ function lostCopies(
   // Copies from the remote are never sent. If the source has deleted them, a rewind before them would report a loss.
   const run = copyRunOf(record);
   const from = run?.after !== undefined && hasReached(complete.upTo, run.after) ? record.settled : complete.upTo;
-  const rewound = afterRemoteWentBack(record, stepBack('remote', atMs, from, record.settled), lost);
+  // A first copy may have arrived after the restore. In the cursor, it would pass for a sign that the window has forgotten a parent.
+  const late = facts.hasWindows && from === undefined ? firstCopies(record.lastCopies ?? [], facts.storedBefore) : [];
+  const dropped = new Set([...lost, ...late.map(({ segmentId }) => segmentId)]);
+  const rewound = afterRemoteWentBack(record, stepBack('remote', atMs, from, record.settled), dropped);
   return deletedParents(facts, rewound, found, shownBy) ?? own(facts, rewound, shownBy);
 }
 
@@ -165,7 +169,9 @@ function lostParents(facts: RewindFacts, { record, states }: FoundLastCopies, fo
   const isResent = isSentAgain(record);
   // A read-back puts the last entry that it has seen into `lastCopies`, and any producer may have written that entry. So they prove
   // a copy only when the segment has settled an entry, and has sent again all that a restore had taken.
-  if (hasCopies && (isResent || facts.isSent)) return UNCHANGED;
+  // The first copy in a dedup window proves nothing until it is stored, because it may have arrived just after a restore.
+  const isFirstCopy = facts.hasWindows && !facts.storedBefore.lastCopies?.length;
+  if (hasCopies && !isFirstCopy && (isResent || facts.isSent)) return UNCHANGED;
   // The source can delete a parent after the step back was found, and before the parent is sent again.
   const reported = isResent && !record.losses ? undefined : deletedParents(facts, record, found);
   return reported ?? { needs: 'ancestors' };

@@ -17,6 +17,7 @@ import {
 import type {
   CopyRun,
   CursorRecord,
+  Numbering,
   OwedEntries,
   RemoteSegmentId,
   SealCheck,
@@ -30,6 +31,7 @@ import type { CursorProgress } from './sharing.js';
 const VERSION = 1;
 
 const evidence = { position, checksum: optional(integer) };
+const numbering = record<Numbering>({ producer: integer, sequenceId: integer });
 const range = plain((json, where) => parseRange(json, where, 'invalidState'));
 const stretch = { atMs: integer, from: optional(position), to: optional(position) };
 const stepBack = record<StepBack>({
@@ -46,7 +48,7 @@ const PROGRESS: Members<CursorProgress> = {
   settled: optional(position),
   settledAtMs: optional(integer),
   caughtUpAtMs: optional(integer),
-  lastRead: optional(record({ ...evidence, publishedUpToMs: optional(integer) })),
+  lastRead: optional(record({ ...evidence, publishedUpToMs: optional(integer), numbering: optional(numbering) })),
   noted: optional(position),
   lastCopies: optional(list(record({ segmentId: integer, createdAtMs: integer, ...evidence, range: optional(range) }))),
   copyRun: optional(

@@ -69,6 +69,13 @@ export interface OwedEntries {
   readonly last: readonly SourcePosition[];
 }
 
+/** The last sequence id of a producer that has left no id out. @internal */
+export interface Numbering {
+  /** A hash of the producer name. */
+  readonly producer: number;
+  readonly sequenceId: number;
+}
+
 /** How far one source segment is replicated to one remote cluster. A `CursorStore` keeps one for each source segment. */
 export interface CursorRecord {
   /** The fencing token: it increases whenever a process takes over the segment. The store rejects writes with a lower value. */
@@ -152,7 +159,11 @@ export interface CursorRecord {
    * The last entry that was read. `publishedUpToMs` is the latest publish time that a read has ended with. If a store leaves the
    * field out, a source that goes back in time may go unnoticed.
    */
-  readonly lastRead?: Evidence & { readonly publishedUpToMs?: number | undefined };
+  readonly lastRead?: Evidence & {
+    readonly publishedUpToMs?: number | undefined;
+    /** Only for a source with notes. If a store leaves the field out, a cleared backlog may go unnoticed. @internal */
+    readonly numbering?: Numbering | undefined;
+  };
   /** The position that the note on the source has at least. A store may leave the field out. @internal */
   readonly noted?: SourcePosition;
   /** See `copyRunOf`. A store may leave the field out. @internal */

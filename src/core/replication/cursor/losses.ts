@@ -54,6 +54,9 @@ export const RESTORED_REMOTE = 'the remote has gone back in time';
 /** The cause of a possible loss that only a restore of the remote would make real. Cursors store this text too. */
 export const UNCHECKED_PRUNING = 'the remote has pruned a segment before its copies were checked';
 
+/** The cause of the loss of all copies in a remote topic. Cursors store this text too. */
+export const REPLACED_REMOTE = 'the remote topic was deleted and created again';
+
 /** The beginning of a cause that only says that nothing rules a loss out. */
 export const UNREADABLE_LIMITS = 'its limits cannot be read';
 

@@ -7,7 +7,7 @@ import type { CursorRecord } from './cursor-record.js';
 /** A reserved segment id. Its record has the session number of the latest reset, or of the process that owns the whole topic. */
 export const TOPIC_ID = Number.MAX_SAFE_INTEGER;
 
-/** A reserved segment id. Its record says which reported losses an operator has accepted. */
+/** A reserved segment id. Its record says which reported losses an operator has accepted, and has those of the whole direction. */
 export const ACCEPTED_ID = TOPIC_ID - 2 ** 40;
 
 /** A new session number exceeds the highest stored one by at most this amount. */

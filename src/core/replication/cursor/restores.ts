@@ -69,6 +69,17 @@ export function hasCopy({ lastCopies = [] }: CursorRecord, { segmentId, position
 /** A remote segment that shows copies: by the last one, or only by its floors. */
 export type CopyPlace = LastCopy | RemoteSegmentId;
 
+/** True if two copies are in the same remote segment, or in segments of which one has replaced the other. */
+export function sharesKeys(one: CopyPlace, other: CopyPlace): boolean {
+  const [range, otherRange] = [one, other].map((copy) => ('range' in copy ? copy.range : undefined));
+  return range && otherRange ? overlaps(range, otherRange) : one.segmentId === other.segmentId;
+}
+
+/** Of these copies, returns those for whose keys a stored cursor has no copy yet. */
+export function firstCopies(copies: readonly LastCopy[], { lastCopies = [] }: CursorRecord): readonly LastCopy[] {
+  return copies.filter((copy) => !lastCopies.some((stored) => sharesKeys(copy, stored)));
+}
+
 function isSameSegment(one: RemoteSegmentId | undefined, other: RemoteSegmentId | undefined): boolean {
   return one?.segmentId === other?.segmentId && one?.createdAtMs === other?.createdAtMs;
 }

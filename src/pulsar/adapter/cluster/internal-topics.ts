@@ -40,7 +40,10 @@ function hasState({ admin, stateTopic }: PulsarConnection): Promise<boolean> {
 }
 
 /** Without its policies, a broker deletes the records of the state topic. So a request that got no answer must be repeated first. */
-async function createState({ name, admin, stateTopic }: PulsarConnection, notify: Notify): Promise<readonly Finding[]> {
+export async function createState(
+  { name, admin, stateTopic }: PulsarConnection,
+  notify: Notify,
+): Promise<readonly Finding[]> {
   const { steps, problems, unanswered } = await tryToPrepare(admin, { topic: stateTopic });
   for (const step of steps) notify(`prepared the state namespace: ${step}`);
   if (unanswered !== undefined)

@@ -1,15 +1,19 @@
-/** Finds out why the state namespace of a cluster does not serve. It asks in the background, and only once while all is well. */
+/**
+ * Finds out why the state namespace of a cluster does not serve, and prepares it again if the cluster has returned without it. It asks
+ * in the background, and only once while all is well.
+ */
 import { type Condition, conditionOf } from '../../../core/health/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
-import type { Finding } from '../../../ports/index.js';
+import type { Finding, Notify } from '../../../ports/index.js';
 import { checkAnswers, checkStateIsLocal, type PulsarConnection } from '../connection/index.js';
+import { createState } from './internal-topics.js';
 
 /** Other brokers take the topics of a dead one when its session has expired, by default after 30 to 60 s. */
 const TAKEOVER_MS = 90_000;
 /** An answer counts for this time, because a cluster that hangs makes the next request wait. */
 const ANSWER_MS = 35_000;
-const ASK_MS = { brokers: 4_000, policy: 30_000 };
+const ASK_MS = { brokers: 4_000, policy: 30_000, preparation: 10_000 };
 /** Three requests for the policy fail in this time. */
 const UNREAD_MS = 80_000;
 
@@ -49,6 +53,10 @@ export class StateWatch {
   lockFailure: string | undefined;
   private disconnected: { readonly sinceMs: number; readonly brokers: Probe } | undefined;
   private readonly policy: Probe;
+  /** Present once the cluster has been prepared. */
+  private notify: Notify | undefined;
+  /** Present from the loss of the connection until the state namespace is known to be complete again. */
+  private preparation: Probe | undefined;
 
   constructor(private readonly connection: PulsarConnection) {
     this.policy = new Probe(async () => (await checkStateIsLocal(connection)) ?? [], ASK_MS.policy);
@@ -62,11 +70,16 @@ export class StateWatch {
     return nowMs - sinceMs < TAKEOVER_MS && brokers.hasPassed && nowMs - brokers.answeredAtMs < ANSWER_MS;
   }
 
+  prepared(notify: Notify): void {
+    this.notify = notify;
+  }
+
   refresh(): void {
     const { connection, policy } = this;
     const { state } = connection;
     // Nothing else may need the state topic now, and a cluster must not count as unreachable because it got no request.
     state.connectSoon();
+    this.prepareAgain();
     if (state.isConnected) {
       this.disconnected = undefined;
       if (state.lacksLeader || !policy.hasPassed) void policy.renew();
@@ -75,6 +88,17 @@ export class StateWatch {
     const nowMs = systemClock.now();
     this.disconnected ??= { sinceMs: nowMs, brokers: new Probe(() => checkAnswers(connection, false), ASK_MS.brokers) };
     if (nowMs - this.disconnected.sinceMs < TAKEOVER_MS) void this.disconnected.brokers.renew();
+  }
+
+  /** A connection does not show that nothing is missing, because a broker can create the state topic itself, without its policies. */
+  private prepareAgain(): void {
+    const { connection, notify, disconnected } = this;
+    if (notify === undefined) return;
+    if (connection.state.isConnected && this.preparation?.hasPassed) this.preparation = undefined;
+    // A connection that is lost for a moment, or is still to be opened, costs no request.
+    if (disconnected !== undefined && systemClock.now() - disconnected.sinceMs >= ASK_MS.brokers)
+      this.preparation ??= new Probe(() => createState(connection, notify), ASK_MS.preparation);
+    void this.preparation?.renew();
   }
 
   *conditions(): Iterable<Condition> {

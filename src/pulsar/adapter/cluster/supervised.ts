@@ -70,8 +70,12 @@ export function supervisedCluster(connection: PulsarConnection, caps: Caps = DEF
     stateNamespace,
     sharesSegments: true,
     keepDeletedMs: KEEP_DELETED_MS,
-    prepare: (signal, notify, selection) =>
-      prepareCluster(connection, signal, notify, selection === undefined || replicates(selection, name)),
+    async prepare(signal, notify, selection) {
+      const needsScalable = selection === undefined || replicates(selection, name);
+      const faults = await prepareCluster(connection, signal, notify, needsScalable);
+      if (faults.length === 0) watch.prepared(notify);
+      return faults;
+    },
     readPolicies: ({ clusters, ...rest }) =>
       readPolicies({ clusters: new Map(clusters), ...detached(rest) }, connection, (namespace, limits) => {
         // The next reading repeats a write that fails, and a state topic that does not answer is a problem of its own.

@@ -5,6 +5,7 @@
  * dies before that, another one finishes the work.
  */
 import {
+  ACCEPTED_ID,
   CURSOR_PROGRESS,
   formatCursor,
   hasCopy,
@@ -109,6 +110,8 @@ export class StateCursors implements CursorStore {
 
   /** A state topic goes back in time together with the copies. A further write of the same session would hide that. */
   private checkLastWrite(segmentId: number, record: CursorRecord): void {
+    // That record names no copy, and always has the same session.
+    if (segmentId === ACCEPTED_ID) return;
     const [last, { session }] = [this.written.get(segmentId), record];
     // A record from before the last write hides nothing. It is made from the stored one, to close the cursor of a deleted segment.
     if (last !== undefined && isEarlierRecord(record, last)) return;

@@ -1,0 +1,222 @@
+/** An operator clears a backlog, deletes a topic, or restores a cluster. Each loss must be healed or reported. */
+import { describe, expect, it } from 'vitest';
+import { createSupervisor, type Supervisor, type SupervisorSettings } from '../../src/index.js';
+import { PulsarConnection, supervisedCluster } from '../../src/pulsar/adapter/cluster/index.js';
+import { CODECS } from './actors/product.js';
+import type { Broker } from './broker/broker.js';
+import { type Disk, segmentName } from './broker/disk.js';
+import { readEntry, writeEntry } from './broker/entries.js';
+import { addressesOf, onModels } from './on-model.js';
+import { furnish } from './plan/furnish.js';
+import { PLAIN, TOPIC } from './plan/plain.js';
+
+const SETTINGS: SupervisorSettings = { topics: { [TOPIC]: { directions: [['a', 'b']], convergeLayouts: false } } };
+
+const wait = (seconds: number) => new Promise((resolve) => setTimeout(resolve, seconds * 1_000));
+
+function cluster(name: string) {
+  const { serviceUrl, adminUrl } = addressesOf(name);
+  return supervisedCluster(new PulsarConnection({ name, serviceUrls: [serviceUrl], adminUrls: [adminUrl] }));
+}
+
+/** Without a reader, the supervisor prints its events. */
+async function readEvents(supervisor: Supervisor): Promise<void> {
+  for await (const _ of supervisor);
+}
+
+const layoutOf = ({ disk }: Broker) => disk.scalables.get(TOPIC) ?? expect.unreachable();
+const segmentsOf = (broker: Broker) => broker.controller.segmentsOf(TOPIC);
+const subscribe = (broker: Broker) => broker.controller.subscribe(TOPIC, layoutOf(broker), 'app', 'QUEUE');
+
+function lastSegment(broker: Broker) {
+  const segment = [...layoutOf(broker).segments.values()].at(-1) ?? expect.unreachable();
+  return broker.topic(segmentName(TOPIC, segment)) ?? expect.unreachable();
+}
+
+function createAgain(broker: Broker): void {
+  broker.controller.delete(TOPIC, true);
+  broker.controller.create(TOPIC, 1);
+}
+
+async function restart(broker: Broker, disk = broker.disk, downSeconds = 5): Promise<void> {
+  broker.end('killed');
+  broker.disk = disk;
+  await wait(downSeconds);
+  broker.start();
+}
+
+/** Plays a story, in which a number is a pause in seconds. Returns how many messages `b` has then, and the problems. */
+function outcomeOf(story: string) {
+  return onModels({ a: {}, b: {} }, async ({ a, b }) => {
+    for (const broker of [a, b]) furnish(broker, PLAIN);
+    for (const { controller } of [a, b]) controller.create(TOPIC, 1);
+    subscribe(b);
+    const empty = structuredClone(b.disk);
+    let backup: Disk = empty;
+    let supervisor: Supervisor | undefined;
+    const running = () => supervisor ?? expect.unreachable();
+    const producer = { sent: 0, sequenceId: 0, step: 1 };
+    const start = () => {
+      supervisor = createSupervisor({ clusters: ['a', 'b'].map(cluster) }, { ...SETTINGS, codecs: CODECS });
+      void readEvents(supervisor);
+      return supervisor.start();
+    };
+    const steps = {
+      start: () => Promise.all([start(), wait(15)]),
+      stop: () => running().stop(),
+      async job() {
+        await start();
+        await running().untilReplicated(TOPIC);
+        await running().stop();
+      },
+      /** Sends ten messages. */
+      send() {
+        for (const end = producer.sent + 10; producer.sent < end; producer.sent++) {
+          producer.sequenceId += producer.step;
+          const outer = { producerName: 'shop', sequenceId: producer.sequenceId, publishedAtMs: Date.now() };
+          const message = { key: 'k', payload: `message ${producer.sent}` };
+          lastSegment(a).append(readEntry(writeEntry(outer, [message], false)));
+        }
+      },
+      /** The application chooses sequence ids with holes. */
+      sparse() {
+        producer.step = 3;
+      },
+      /** The source is down, and the sends of that time fail. */
+      async outage() {
+        await restart(a, a.disk, 200);
+        producer.sequenceId += 50;
+        steps.send();
+      },
+      retain: () => subscribe(a),
+      clear() {
+        for (const { subscriptions } of segmentsOf(a)) for (const one of subscriptions.values()) one.clear();
+      },
+      roll: () => lastSegment(a).roll(),
+      unload: () => a.unload(lastSegment(a).name),
+      split: () => a.controller.change(TOPIC, { type: 'split', segmentIds: [0] }, () => undefined),
+      newSource: () => createAgain(a),
+      newDestination() {
+        createAgain(b);
+        subscribe(b);
+      },
+      backUp() {
+        backup = structuredClone(b.disk);
+      },
+      restore: () => restart(b, structuredClone(backup)),
+      returnEmpty: () => restart(b, structuredClone(empty)),
+      accept: () => running().acceptLosses(TOPIC),
+      /** Does what the command in the problem says. */
+      async refill() {
+        const commands = running()
+          .status()
+          .problems.map(({ command }) => command?.join(' '));
+        expect(commands).toEqual([`reset ${TOPIC} --cluster a --to b --from earliest`]);
+        await running().reset(TOPIC, { from: 'a', to: 'b', startAt: 'earliest' });
+      },
+    };
+    for (const step of story.split(' ')) {
+      await (Number(step) ? wait(Number(step)) : steps[step as keyof typeof steps]());
+      if (step !== 'job') await wait(3);
+    }
+    const payloads = segmentsOf(b).flatMap(({ ledgers }) => ledgers.entries.flatMap((entry) => entry.payloads));
+    const copies = payloads.filter((payload) => payload.startsWith('message'));
+    expect(copies).toEqual([...new Set(copies)]);
+    const { problems, lags } = running().status();
+    const isUpToDate = lags[0]?.state === 'upToDate';
+    return { copies: copies.length, problems: problems.map(({ code, cause }) => `${code}: ${cause}`), isUpToDate };
+  });
+}
+
+const healthy = (copies: number) => ({ copies, problems: [], isUpToDate: true });
+const reported = (copies: number, text: RegExp) => ({
+  copies,
+  problems: [expect.stringMatching(text)],
+  isUpToDate: false,
+});
+
+describe('a backlog that an operator has cleared', () => {
+  const CLEARED = /^messagesMaybeLost: .*cleared or skipped/;
+
+  it.for([
+    ['after the broker has closed its ledger', 'start send stop send clear roll send start'],
+    ['after unloads and a long stop', 'start send stop send clear unload 300 unload send start'],
+    ['by the next process too', 'start send stop send clear roll send start stop start'],
+  ] as const)('is reported %s', async ([, story]) => {
+    expect(await outcomeOf(story)).toEqual(reported(20, CLEARED));
+  });
+
+  it.for([
+    ['is accepted', 'start send stop send clear roll send start accept stop unload send start', 30],
+    ['was empty', 'start send stop clear roll 300 send start', 20],
+  ] as const)('is no problem if it %s', async ([, story, copies]) => {
+    expect(await outcomeOf(story)).toEqual(healthy(copies));
+  });
+});
+
+it.for([
+  ['during a stop', 'start send stop roll 300 unload send start'],
+  ['while the application chooses its own sequence ids', 'sparse start send stop roll 300 send start'],
+  ['after an outage in which sends have failed', 'start send 20 outage 90'],
+] as const)('an ordinary deletion of ledgers draws no report %s', async ([, story]) => {
+  expect(await outcomeOf(story)).toEqual(healthy(20));
+});
+
+describe('a destination that is created again alone', () => {
+  const REPLACED = /^messagesLost: the topic was deleted and created again on b/;
+  const REPORTED = 'retain start send newDestination 20 send 20';
+
+  it.for([
+    ['while isthmus runs', REPORTED],
+    ['while isthmus is stopped', 'retain start send stop newDestination send start stop start'],
+    ['if only a drained parent had sent to it', 'retain start send split 20 newDestination 20 send 20'],
+    ['if only a pruned parent had sent to it', 'start send split 120 newDestination 20 send 20'],
+    ['again after a second deletion', `${REPORTED} accept newDestination 20 send 20`],
+  ] as const)('is reported, and not refilled, %s', async ([, story]) => {
+    expect(await outcomeOf(story)).toEqual(reported(10, REPLACED));
+  });
+
+  it.for([
+    ['it is refilled', `${REPORTED} refill 30`, 20],
+    ['it is refilled from a drained parent', 'retain start send split 20 newDestination 20 send refill 30', 20],
+    ['the loss is accepted', 'retain start send split 20 newDestination 20 send accept stop start', 10],
+    ['the source is created again too', `${REPORTED} newSource 20 send 20`, 20],
+    ['the source was created again first', 'start send newSource 20 newDestination 20 send 20', 10],
+    ['both are created again during a stop', 'start send stop newDestination newSource send start', 10],
+    ['it had no copy', 'start newDestination 20 send 20', 10],
+  ] as const)('is no problem once %s', async ([, story, copies]) => {
+    expect(await outcomeOf(story)).toEqual(healthy(copies));
+  });
+});
+
+describe('a destination that returns empty', () => {
+  it.for([
+    ['', 'retain send job returnEmpty job'],
+    [', also those of a drained parent', 'retain send split send job returnEmpty job'],
+  ] as const)('has all messages when a job has waited for untilReplicated%s', async ([, story]) => {
+    expect((await outcomeOf(story)).copies).toBe(story.includes('split') ? 20 : 10);
+  });
+
+  it('is refilled without a restart of isthmus', async () => {
+    expect(await outcomeOf('retain start send returnEmpty 120 send 20')).toMatchObject({
+      copies: 20,
+      problems: [expect.stringMatching(/^clusterWentBack/)],
+    });
+  });
+});
+
+it.for([
+  ['is from before replication began, and the source has pruned', 'start send split 120 stop returnEmpty start 20'],
+  [
+    'is from before replication began, and a child has sent',
+    'start send split send 120 roll stop returnEmpty start 20',
+  ],
+  ['is from before replication began, and the source has deleted a ledger', 'start send roll stop returnEmpty start'],
+  ['lacks the report of a loss', 'start send stop backUp send clear roll send start stop restore start'],
+  ['lacks that report, and isthmus runs', 'start send stop backUp send clear roll send start restore 120'],
+  ['lacks the report of a loss before an idle time', 'start send stop backUp send clear roll start stop restore start'],
+  ['lacks the report of a new destination', 'start send stop newDestination backUp start send restore 120'],
+  ['lacks the report of a pruned segment', 'start send stop backUp send clear roll send start split 120 restore 120'],
+] as const)('a loss is reported if the backup of the destination %s', async ([, story]) => {
+  expect((await outcomeOf(story)).problems).toContainEqual(expect.stringMatching(/^messages(Maybe)?Lost/));
+});
