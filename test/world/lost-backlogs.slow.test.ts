@@ -88,6 +88,9 @@ function outcomeOf(story: string) {
         producer.sequenceId += 50;
         steps.send();
       },
+      /** The destination accepts no copy, but stores cursors. */
+      closeDestination: () => lastSegment(b).terminate(),
+      openDestination: () => b.controller.change(TOPIC, { type: 'split', segmentIds: [0] }, () => undefined),
       retain: () => subscribe(a),
       clear() {
         for (const { subscriptions } of segmentsOf(a)) for (const one of subscriptions.values()) one.clear();
@@ -141,6 +144,7 @@ describe('a backlog that an operator has cleared', () => {
   it.for([
     ['after the broker has closed its ledger', 'start send stop send clear roll send start'],
     ['after unloads and a long stop', 'start send stop send clear unload 300 unload send start'],
+    ['if a process had read an entry of it', 'sparse start send closeDestination send stop openDestination clear roll send start'],
     ['by the next process too', 'start send stop send clear roll send start stop start'],
   ] as const)('is reported %s', async ([, story]) => {
     expect(await outcomeOf(story)).toEqual(reported(20, CLEARED));
@@ -187,6 +191,10 @@ describe('a destination that is created again alone', () => {
   ] as const)('is no problem once %s', async ([, story, copies]) => {
     expect(await outcomeOf(story)).toEqual(healthy(copies));
   });
+});
+
+it('untilReplicated rejects in a job after the destination was created again', async () => {
+  await expect(outcomeOf('retain send job newDestination job')).rejects.toThrow('deleted and created again on b');
 });
 
 describe('a destination that returns empty', () => {

@@ -2,8 +2,11 @@
 
 import { canPrune, recordOf } from '../../core/replication/index.js';
 import { pruneSegment } from '../../modules/layout/index.js';
+import { overlaps } from '../../modules/ring/index.js';
+import { timeOfDay } from '../../platform/index.js';
 import { neededFrom } from './checked-copies.js';
 import { cursorsOf, movePrunedCursors } from './cursors.js';
+import { awaitsCheck } from './cut-messages.js';
 import { parentsFirst, replaceLayout } from './layouts.js';
 import type { Values } from './records.js';
 import { subscriptionKeys } from './subscription.js';
@@ -96,6 +99,9 @@ async function pruneOne(
     (remote) => recordOf(segment, cursorsOf(values.get(keys.cursors(remote))))?.drained,
   );
   if (!canPrune(segment, [stored.sealed, isEmpty, ...drained])) return 'kept';
+  const heirs = state.layout.active.filter(({ range }) => overlaps(range, segment.range));
+  const windows = heirs.flatMap((heir) => values.get(keys.segment(heir.segmentId))?.window ?? []);
+  if (awaitsCheck(segment, stored.window, windows, timeOfDay(records.clock))) return 'kept';
   const outcome = await updateIf(records, basis, [key], (transaction): Outcome => {
     replaceLayout(topic, transaction, state, pruneSegment(state.layout, segmentId));
     return 'deleted';

@@ -3,7 +3,7 @@
 import type { SupervisorStatus } from '../../../src/index.js';
 import { askMembers, type PulsarConnection, storeOf } from '../../../src/pulsar/adapter/cluster/index.js';
 import type { Broker } from '../broker/broker.js';
-import { missingOf } from '../judges/copies.js';
+import { deletedWithDestination, missingOf } from '../judges/copies.js';
 import { type Direction, isAt, type Reset } from '../judges/record.js';
 import { uses } from '../plan/features.js';
 import { chosen, type Happening } from '../plan/happening.js';
@@ -232,6 +232,8 @@ export class Maintenance {
         if (!isRetained || drops.has(`isthmus.${direction.to}`))
           world.record.accepted.add(`${direction.to} ${payload}`);
       }
+      for (const { payload } of deletedWithDestination(world, direction))
+        world.record.accepted.add(`${direction.to} ${payload}`);
     }
   }
 

@@ -39,6 +39,21 @@ export function missingOf(world: World, direction: Direction): Missing[] {
     );
 }
 
+/** The messages whose copies were deleted with the destination's topic, after a stored cursor had passed them, and are still missing. */
+export function deletedWithDestination(world: World, direction: Direction): Message[] {
+  const { record } = world;
+  const { topic, from, to } = direction;
+  const [source, destination] = [world.broker(from).disk, world.broker(to).disk];
+  const deletion = record.causesOf(direction).findLast((one) => one.kind === 'recreation' && one.cluster === to);
+  if (deletion === undefined) return [];
+  const copied = new Set(destination.history.flatMap(({ entry }) => entry.payloads));
+  return source.history
+    .flatMap(({ topic: name, entry }) => (name === topic && entry.origin === undefined ? entry.payloads : []))
+    .filter((one) => !copied.has(one) && record.passed.has(`isthmus.${to} ${one}`) && !record.accepted.has(`${to} ${one}`))
+    .flatMap((one) => record.messages.get(one) ?? [])
+    .filter(({ deletions }) => deletions.some(({ cluster, atMs }) => cluster === to && atMs <= deletion.atMs));
+}
+
 /** True if a direction has met only one restore, with retention, and its clusters still work. That is no cause for a loss. */
 export function mustBeHealed({ record, mix, broken }: World, direction: Direction): boolean {
   const [cause, another] = record.causesOf(direction);

@@ -5,7 +5,7 @@ import { uses } from '../plan/features.js';
 import { NAMESPACE } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { hasDeletedUnverified } from './audits.js';
-import { type Missing, missingOf, showMessages } from './copies.js';
+import { deletedWithDestination, type Missing, missingOf, showMessages } from './copies.js';
 import { type Direction, isAt, showDirection } from './record.js';
 import type { Rule, Violation } from './violation.js';
 
@@ -121,7 +121,10 @@ export function* unreportedLosses(world: World, statuses: readonly SupervisorSta
       problems.flatMap((one) => (isAt(one.place, direction) ? one.code : [])),
     );
     if (codes.some((code) => LOSS_CODES.includes(code))) continue;
-    const lost = missingOf(world, direction).filter((one) => !one.isRetained && !mayBeSilent(world, direction, one));
+    const lost = [
+      ...missingOf(world, direction).filter((one) => !one.isRetained && !mayBeSilent(world, direction, one)),
+      ...deletedWithDestination(world, direction),
+    ];
     if (lost.length === 0) continue;
     const rule = codes.includes('clusterWentBack') ? 'truth: loss shown as a mere restore' : 'truth: silent loss';
     yield { rule, text: `${showDirection(direction)}: no report of ${showMessages(lost)}` };

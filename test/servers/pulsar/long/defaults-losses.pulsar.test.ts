@@ -1,0 +1,119 @@
+/** Tests that a cleared backlog, and a destination that is created again alone, are reported under default settings. */
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
+import { rest } from '../../../../scripts/real-brokers/rest.js';
+import { FORTH, settle, stored, waitFor } from '../scenario.js';
+import { CHECK, expectOk, type Side, Stage, subscribeCheck } from '../stage.js';
+
+const LONG = { timeout: 400_000 };
+
+let stage: Stage;
+beforeAll(async () => {
+  stage = await Stage.open({ shortChecks: true });
+});
+afterEach(() => stage.clear());
+afterAll(() => stage?.close());
+
+async function newTopic(name: string) {
+  const namespace = `public/${name}-${Date.now().toString(36)}`;
+  for (const { broker } of stage.sides) await rest(broker, 'PUT', `namespaces/${namespace}`);
+  return { namespace, topic: await stage.topic(name, 1, namespace) };
+}
+
+const messages = (length: number) => Array.from({ length }, (_, i) => ({ key: `k${i}`, text: `message ${i}` }));
+
+async function send(topic: string, count: number): Promise<void> {
+  const producer = await stage.a.java.producer(`topic://${topic}`, { batching: false });
+  await producer.send(messages(count));
+  await producer.close();
+}
+
+async function expectCopies(topic: string, expected: number): Promise<void> {
+  const count = async () => {
+    const entries = await stored(stage.b, topic);
+    const copies = entries.filter(({ replicatedFrom }) => replicatedFrom === 'a');
+    return copies.reduce((sum, { messages }) => sum + messages, 0);
+  };
+  await waitFor(`b has ${expected} copies`, async () => (await count()) >= expected);
+  expect(await count()).toBe(expected);
+}
+
+async function lossesOf(program: ReplicatorProcess) {
+  const { problems = [] } = await program.status();
+  return problems.filter(({ code }) => code.endsWith('Lost'));
+}
+
+const untilLosses = (program: ReplicatorProcess, count: number) =>
+  waitFor(`the status has ${count} losses`, async () => (await lossesOf(program)).length === count);
+
+it.for([
+  ['a backlog that is cleared while isthmus is stopped is reported', false, 100],
+  ['a cleared backlog of batches is reported', true, 100],
+  ['a ledger that the broker deletes while isthmus is stopped draws no report', true, 0],
+] as const)('%s', LONG, async ([, batching, cleared]) => {
+  const { namespace, topic } = await newTopic('cleared');
+  const { broker } = stage.a;
+  const first = await stage.replicate(topic, FORTH);
+  const producer = await stage.a.java.producer(`topic://${topic}`, { batching });
+  for (let i = 0; i < 3; i++) await producer.send(messages(10));
+  await expectCopies(topic, 30);
+  await settle(stage, topic, first);
+  await first.stop();
+
+  await producer.send(messages(cleared));
+  for (const name of cleared > 0 ? [CHECK, 'isthmus.b'] : [CHECK])
+    await rest(broker, 'POST', `scalable/${topic}/subscriptions/${name}/skip-all`);
+  await rest(broker, 'PUT', `namespaces/${namespace}/unload`);
+  await waitFor('the ledger is deleted', async () => {
+    const stats = await rest(broker, 'GET', `scalable/${topic}/segments/0/stats`).catch(() => ({}));
+    return (stats as { storageSize?: number }).storageSize === 0;
+  });
+  await producer.send(messages(10));
+  await producer.close();
+
+  const program = await stage.replicate(topic, FORTH);
+  await expectCopies(topic, 40);
+  await settle(stage, topic, program);
+  await untilLosses(program, cleared > 0 ? 1 : 0);
+  const report = { code: 'messagesMaybeLost', cause: expect.stringContaining('cleared') };
+  expect(await lossesOf(program)).toMatchObject(cleared > 0 ? [report] : []);
+});
+
+async function createAgain({ admin, broker }: Side, topic: string): Promise<void> {
+  await rest(broker, 'DELETE', `scalable/${topic}?force=true`);
+  expectOk(await admin.createScalable(topic, 1));
+  await subscribeCheck(broker, topic);
+}
+
+it('a destination that is created again alone is a problem until one of the advised steps', LONG, async () => {
+  const { topic } = await newTopic('replaced');
+  const program = await stage.replicate(topic, FORTH);
+  const loseCopies = async () => {
+    await settle(stage, topic, program);
+    await createAgain(stage.b, topic);
+    await untilLosses(program, 1);
+    await send(topic, 10);
+    await expectCopies(topic, 10);
+    const [problem] = await lossesOf(program);
+    expect(problem).toMatchObject({ code: 'messagesLost', cause: expect.stringContaining('created again on b') });
+    return problem;
+  };
+  await send(topic, 100);
+  await expectCopies(topic, 100);
+
+  const refill = (await loseCopies())?.command ?? [];
+  expect(await program.call(...refill, '--yes')).toMatchObject({ code: 0 });
+  await expectCopies(topic, 110);
+  await untilLosses(program, 0);
+
+  await loseCopies();
+  expect(await program.call('accept-loss', topic)).toMatchObject({ code: 0 });
+  await untilLosses(program, 0);
+  await expectCopies(topic, 10);
+
+  await loseCopies();
+  await createAgain(stage.a, topic);
+  await untilLosses(program, 0);
+  await send(topic, 5);
+  await expectCopies(topic, 15);
+});
