@@ -33,7 +33,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   withRestores('readBack', {
     what: 'restore: the evidence of the source is only a position, which a grown log has again',
     file: 'runtime/restores/evidence.ts',
-    from: 'checksum: entryChecksum(last.bytes), publishedUpToMs',
+    from: 'checksum: entryChecksum(bytes), publishedUpToMs',
     to: 'publishedUpToMs',
   }),
   withRestores('readBack', {

@@ -98,6 +98,9 @@ function outcomeOf(story: string) {
       roll: () => lastSegment(a).roll(),
       unload: () => a.unload(lastSegment(a).name),
       split: () => a.controller.change(TOPIC, { type: 'split', segmentIds: [0] }, () => undefined),
+      async untilPruned() {
+        while (layoutOf(a).segments.has(0)) await wait(5);
+      },
       newSource: () => createAgain(a),
       newDestination() {
         createAgain(b);
@@ -174,7 +177,7 @@ describe('a destination that is created again alone', () => {
     ['while isthmus runs', REPORTED],
     ['while isthmus is stopped', 'retain start send stop newDestination send start stop start'],
     ['if only a drained parent had sent to it', 'retain start send split 20 newDestination 20 send 20'],
-    ['if only a pruned parent had sent to it', 'start send split 120 newDestination 20 send 20'],
+    ['if only a pruned parent had sent to it', 'start send split untilPruned newDestination 20 send 20'],
     ['again after a second deletion', `${REPORTED} accept newDestination 20 send 20`],
   ] as const)('is reported, and not refilled, %s', async ([, story]) => {
     expect(await outcomeOf(story)).toEqual(reported(10, REPLACED));
@@ -214,17 +217,18 @@ describe('a destination that returns empty', () => {
 });
 
 it.for([
-  ['is from before replication began, and the source has pruned', 'start send split 120 stop returnEmpty start 20'],
+  ['is from before replication began, and the source has pruned', 'start send split untilPruned stop returnEmpty start 20'],
   [
     'is from before replication began, and a child has sent',
-    'start send split send 120 roll stop returnEmpty start 20',
+    'start send split send untilPruned roll stop returnEmpty start 20',
   ],
   ['is from before replication began, and the source has deleted a ledger', 'start send roll stop returnEmpty start'],
+  ['is from before replication began, and isthmus runs', 'start send split untilPruned returnEmpty 120'],
   ['lacks the report of a loss', 'start send stop backUp send clear roll send start stop restore start'],
   ['lacks that report, and isthmus runs', 'start send stop backUp send clear roll send start restore 120'],
   ['lacks the report of a loss before an idle time', 'start send stop backUp send clear roll start stop restore start'],
   ['lacks the report of a new destination', 'start send stop newDestination backUp start send restore 120'],
-  ['lacks the report of a pruned segment', 'start send stop backUp send clear roll send start split 120 restore 120'],
+  ['lacks the report of a pruned segment', 'start send stop backUp send clear roll send start split untilPruned restore 120'],
 ] as const)('a loss is reported if the backup of the destination %s', async ([, story]) => {
   expect((await outcomeOf(story)).problems).toContainEqual(expect.stringMatching(/^messages(Maybe)?Lost/));
 });

@@ -177,7 +177,7 @@ const ABSENCES: readonly Absence[] = [
   },
   {
     name: 'forgotten',
-    title: 'a cleared backlog of which no trace is left is no problem, because only an operator can have caused it',
+    title: 'a cleared backlog is no problem if only new producers follow, because it looks like an ordinary deletion',
     async act(topic) {
       await send(topic, 30);
       await onSubscription('POST', topic, '/skip-all');
