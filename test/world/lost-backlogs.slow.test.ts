@@ -147,7 +147,10 @@ describe('a backlog that an operator has cleared', () => {
   it.for([
     ['after the broker has closed its ledger', 'start send stop send clear roll send start'],
     ['after unloads and a long stop', 'start send stop send clear unload 300 unload send start'],
-    ['if a process had read an entry of it', 'sparse start send closeDestination send stop openDestination clear roll send start'],
+    [
+      'if a process had read an entry of it',
+      'sparse start send closeDestination send stop openDestination clear roll send start',
+    ],
     ['by the next process too', 'start send stop send clear roll send start stop start'],
   ] as const)('is reported %s', async ([, story]) => {
     expect(await outcomeOf(story)).toEqual(reported(20, CLEARED));
@@ -217,7 +220,10 @@ describe('a destination that returns empty', () => {
 });
 
 it.for([
-  ['is from before replication began, and the source has pruned', 'start send split untilPruned stop returnEmpty start 20'],
+  [
+    'is from before replication began, and the source has pruned',
+    'start send split untilPruned stop returnEmpty start 20',
+  ],
   [
     'is from before replication began, and a child has sent',
     'start send split send untilPruned roll stop returnEmpty start 20',
@@ -228,7 +234,10 @@ it.for([
   ['lacks that report, and isthmus runs', 'start send stop backUp send clear roll send start restore 120'],
   ['lacks the report of a loss before an idle time', 'start send stop backUp send clear roll start stop restore start'],
   ['lacks the report of a new destination', 'start send stop newDestination backUp start send restore 120'],
-  ['lacks the report of a pruned segment', 'start send stop backUp send clear roll send start split untilPruned restore 120'],
+  [
+    'lacks the report of a pruned segment',
+    'start send stop backUp send clear roll send start split untilPruned restore 120',
+  ],
 ] as const)('a loss is reported if the backup of the destination %s', async ([, story]) => {
   expect((await outcomeOf(story)).problems).toContainEqual(expect.stringMatching(/^messages(Maybe)?Lost/));
 });

@@ -22,7 +22,12 @@ async function restoredAmidChunks() {
   });
   const consume = () => drain(consumer);
   const start = () => {
-    const ports = { source: source.source('west'), remote: west.remote('east'), cursors: source.cursors('west'), clock };
+    const ports = {
+      source: source.source('west'),
+      remote: west.remote('east'),
+      cursors: source.cursors('west'),
+      clock,
+    };
     const replicator = createReplicator(ports, { codecs: {} });
     replicator.start();
     return () => Promise.all([replicator.stop(), timeline.advance(1_000)]);

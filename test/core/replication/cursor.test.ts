@@ -58,7 +58,8 @@ describe('when a cursor is written', () => {
     cursor.advance(at(0), 1, 10);
     cursor.advance(at(1), 1, 60);
     expect([cursor.due(109, TABLE), cursor.nextAtMs, cursor.isClean]).toEqual([undefined, 110, false]);
-    const expected = { session: 2, settled: at(1), drained: false, skipped: [], checkpoints: CHECKPOINTS };
+    const progress = { settled: at(1), owed: { last: [] } };
+    const expected = { session: 2, ...progress, drained: false, skipped: [], checkpoints: CHECKPOINTS };
     expect(cursor.due(110, TABLE)).toStrictEqual(expected);
     expect([cursor.isWriting, cursor.nextAtMs, cursor.isClean]).toEqual([true, undefined, false]);
     cursor.advance(at(4), 3, 120);

@@ -1,11 +1,11 @@
 /** Tests from which source segment on a replicator knows that nothing was replicated before its cursors began. */
 import { createLayout } from 'isthmus';
 import { expect, it } from 'vitest';
-import { FirstNewSegment, resetChanges } from '../../../src/core/replication/index.js';
+import { type CursorRecord, FirstNewSegment, resetChanges } from '../../../src/core/replication/index.js';
 
 const LAYOUT = createLayout({ segments: 20, nowMs: 1_000 });
 
-function recordWith(id: number | undefined) {
+function recordWith(id: number | undefined): CursorRecord {
   const record = { session: 1, drained: false, skipped: [], checkpoints: new Map() };
   return { ...record, ...(id !== undefined && { firstNewSegmentId: id }) };
 }

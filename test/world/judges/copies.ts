@@ -49,7 +49,9 @@ export function deletedWithDestination(world: World, direction: Direction): Mess
   const copied = new Set(destination.history.flatMap(({ entry }) => entry.payloads));
   return source.history
     .flatMap(({ topic: name, entry }) => (name === topic && entry.origin === undefined ? entry.payloads : []))
-    .filter((one) => !copied.has(one) && record.passed.has(`isthmus.${to} ${one}`) && !record.accepted.has(`${to} ${one}`))
+    .filter(
+      (one) => !copied.has(one) && record.passed.has(`isthmus.${to} ${one}`) && !record.accepted.has(`${to} ${one}`),
+    )
     .flatMap((one) => record.messages.get(one) ?? [])
     .filter(({ deletions }) => deletions.some(({ cluster, atMs }) => cluster === to && atMs <= deletion.atMs));
 }

@@ -103,7 +103,11 @@ export const CONTINUITY: readonly Verdict[] = [
   row({ gap: ['unknown', 'beginning'], cursor: ['behind'] }, 'maybeLost', 'the destination was restored'),
   row({ gap: ['unknown'], cursor: ['overtaken'] }, 'maybeLost', 'a limit or an operator has moved the subscription'),
   row({ gap: ['unknown'], cursor: ['current'], trace: ['read'] }, 'maybeLost', 'an entry of the range was read'),
-  row({ gap: ['unknown'], cursor: ['current'], trace: ['numbers'] }, 'maybeLost', 'a producer has used sequence ids that no entry has'),
+  row(
+    { gap: ['unknown'], cursor: ['current'], trace: ['numbers'] },
+    'maybeLost',
+    'a producer has used sequence ids that no entry has',
+  ),
   row({ gap: ['unknown'], absence: ['brief'] }, 'continues', 'no known limit deletes entries so soon'),
   row({ gap: ['unknown'], limit: ['unreadable'] }, 'maybeLost', 'the limits of the source cannot be read'),
   row(
