@@ -3,8 +3,21 @@
 import { type Fact, type Numbering, skipsNumbers } from '../../core/replication/index.js';
 import { hasReached, isAfter, type SourcePosition } from '../../modules/entry/index.js';
 import { within } from '../../platform/index.js';
-import type { StoredEntry } from '../../ports/index.js';
-import type { GapPlace, GapPorts } from './gaps.js';
+import type { Clock, CursorRecord, StoredEntry } from '../../ports/index.js';
+import type { Source } from '../source.js';
+
+interface Ports {
+  readonly source: Source;
+  readonly clock: Clock;
+}
+
+/** The range begins after `from`. */
+interface Place {
+  readonly segmentId: number;
+  readonly record: CursorRecord;
+  readonly from: SourcePosition | undefined;
+  readonly signal: AbortSignal;
+}
 
 /** So much is read after the range, to find the producer among others. */
 const PAGE = { maxEntries: 200, maxBytes: 4 * 1024 * 1024 };
@@ -12,7 +25,7 @@ const PAGE = { maxEntries: 200, maxBytes: 4 * 1024 * 1024 };
 const READ_MS = 5_000;
 
 /** `upTo` is the end of the range; undefined if the source has deleted the whole segment. */
-export async function traceIn(ports: GapPorts, place: GapPlace, upTo?: SourcePosition): Promise<Fact<'trace'>> {
+export async function traceIn(ports: Ports, place: Place, upTo?: SourcePosition): Promise<Fact<'trace'>> {
   const { segmentId, record, from } = place;
   const { lastRead, incompleteUpTo } = record;
   if (lastRead === undefined) return 'none';
@@ -27,8 +40,8 @@ export async function traceIn(ports: GapPorts, place: GapPlace, upTo?: SourcePos
 }
 
 async function jumpsAfter(
-  { source, clock }: GapPorts,
-  { segmentId, signal }: GapPlace,
+  { source, clock }: Ports,
+  { segmentId, signal }: Place,
   numbering: Numbering,
   upTo: SourcePosition,
 ): Promise<boolean> {
