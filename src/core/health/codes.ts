@@ -33,9 +33,11 @@ const EFFECT = { afterMs: 60_000, isEffect: true };
 export const PROBLEM_KINDS = Object.freeze({
   /**
    * The destination lacks entries that the source has deleted: before they were replicated, or before the destination was
-   * restored. Replication has continued after them. The problem lasts until an operator accepts it.
+   * restored. Or the topic was deleted and created again only on the destination. Replication has continued after them. The problem
+   * lasts until an operator accepts it.
    * Do: Raise the time to live, quota or expiry that the cause names, so that the backlog survives the longest outage that you
-   * expect. Applications have to send the missing messages again. Then run `isthmus accept-loss TOPIC`.
+   * expect. Applications have to send the missing messages again. Then run `isthmus accept-loss TOPIC`. To refill a destination
+   * that was created again, run the `reset` that the problem names.
    */
   messagesLost: critical(
     'remove the limit that deletes the backlog, and look for the missing messages. Then accept the loss',
@@ -239,8 +241,8 @@ export const PROBLEM_KINDS = Object.freeze({
   lagUnknown: critical('check that the source answers requests for the statistics of the topic', EFFECT),
   /**
    * The source has deleted a ledger or a segment that isthmus had not read, and something can have removed messages from it: a
-   * limit, the loss of the subscription, or a restore of the destination. The problem names that cause, or says that the limits
-   * cannot be read. In the library, a destination may also have pruned a segment before its copies were checked. The problem lasts
+   * limit, a cleared backlog, the loss of the subscription, or a restore of the destination. The problem names that cause, or says
+   * that the limits cannot be read. In the library, a destination may also have pruned a segment before its copies were checked. The problem lasts
    * until an operator accepts it.
    * Do: Raise the limit that the problem names, or give isthmus the permission to read the limits. Let applications send the messages
    * of that time again, if they need them; `verify` cannot compare what the source has deleted. Then run
