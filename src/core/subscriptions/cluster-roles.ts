@@ -20,6 +20,8 @@ export interface ClusterRoles {
   readonly moves: number;
   readonly active: string | undefined;
   readonly mirrors: readonly string[];
+  /** The clusters on which isthmus has created the subscription, until they have a role. */
+  readonly created?: readonly string[] | undefined;
   /** The clusters on which consumers have acknowledged, or that were active earlier. Syncing to such a standby has stopped. */
   readonly used: readonly string[];
   /** Those of them that were mirrors until the active cluster fell silent. Their consumers may be the application. */
@@ -51,6 +53,7 @@ export const CLUSTER_ROLES = versioned(
     moves: plain((json, where) => optional(integer).parse(json, where) ?? 0),
     active: optional(text),
     mirrors: list(text),
+    created: optional(list(text)),
     used: list(text),
     usedInOutage: optional(list(text)),
     replaced: optional(text),
@@ -74,8 +77,10 @@ function tidied(roles: ClusterRoles): ClusterRoles {
   const mirrors = namesOf(roles.mirrors, used);
   const all = roles.baselines?.toSorted((a, b) => a.lastAcknowledgement - b.lastAcknowledgement) ?? [];
   const baselines = mirrors.flatMap((name) => all.find(({ cluster }) => cluster === name) ?? []);
+  const created = namesOf(roles.created ?? [], namesOf([...used, ...mirrors, roles.active]));
   return {
     ...roles,
+    created: created.length > 0 ? created : undefined,
     used,
     usedInOutage: among(used, roles.usedInOutage),
     mirrors,
@@ -85,11 +90,17 @@ function tidied(roles: ClusterRoles): ClusterRoles {
 }
 
 export function joinRoles(a: ClusterRoles, b: ClusterRoles): ClusterRoles {
-  if (a.declaredAtMs !== b.declaredAtMs) return a.declaredAtMs > b.declaredAtMs ? a : b;
+  const created = [...(a.created ?? []), ...(b.created ?? [])];
+  if (a.declaredAtMs !== b.declaredAtMs) {
+    const later = a.declaredAtMs > b.declaredAtMs ? a : b;
+    // A command changes nothing about who has created a subscription.
+    return created.length === 0 ? later : tidied({ ...later, created });
+  }
   const isFirst = a.moves === b.moves ? (a.active ?? '') >= (b.active ?? '') : a.moves > b.moves;
   const usedOtherwise = [a, b].flatMap(({ used, usedInOutage }) => namesOf(used, usedInOutage));
   return tidied({
     ...(isFirst ? a : b),
+    created,
     used: [...a.used, ...b.used],
     usedInOutage: namesOf([...a.used, ...b.used], usedOtherwise),
     mirrors: [...a.mirrors, ...b.mirrors],
@@ -174,7 +185,11 @@ export function factsOf(roles: ClusterRoles, report: ConsumerReport, before?: nu
   // A former active cluster remembers the consumers that it had then.
   const baseline = role === 'kept' ? before : stored;
   const isExcused = (role === 'mirror' || role === 'kept') && report.remembersConsumers && last === (baseline ?? last);
-  const facts = { cluster, presence: 'present', role } as const;
+  const facts = {
+    ...({ cluster, presence: 'present', role } as const),
+    ...(roles.created?.includes(cluster) && { isCreated: true }),
+    ...(report.remembersConsumers && { remembersConsumers: true }),
+  };
   if (last === 0 || isExcused) return { ...facts, consumers: isConnected || hadConsumers ? 'visited' : 'none' };
   return { ...facts, consumers: isConnected || last !== (before ?? last) ? 'acknowledging' : 'acknowledged' };
 }

@@ -54,7 +54,7 @@ function waitText(reason: Wait, { from, to, stored }: StandbySituation): string 
     orphaned: `and the backlog on ${to} grows, because the active cluster ${from} lacks the subscription`,
     returned: `for a decision, because the subscription on ${from} was deleted and created again, and may skip messages that ${to} still has`,
     retired: `for a decision, because the stored active cluster ${stored} is no longer part of the topic`,
-    preexisting: `for a decision, because only a pattern selects the subscription, and ${to} had it already`,
+    preexisting: `for a decision, because isthmus has not created the subscription on ${to}, so it may belong to an application there`,
     visited: `for a decision, because consumers or an unfinished switch have used the standby ${to}`,
     contested: 'for a decision, because consumers have used another standby',
     idle: `until consumers acknowledge on ${from}`,
@@ -84,7 +84,9 @@ function adviceOf(reason: Wait | Stop, situation: StandbySituation): Advice {
     return { remedy: `${rescueOf(situation)}. ${giveUp}`, command: commandOf('resync', situation) };
   }
   if (reason === 'contested') return { remedy: 'settle that standby first' };
-  if (reason === 'unproven' || reason === 'unconfirmed')
+  // Only consumers speak for `from` then. They may be a test, and a resync would take the backlog of the application.
+  const isGuess = reason === 'preexisting' && (situation.stored ?? situation.setting) === undefined;
+  if (reason === 'unproven' || reason === 'unconfirmed' || isGuess)
     return { remedy: `if the application runs on ${from}, set active to ${from}` };
   if (isConnected.from || stored !== from || reason === 'preexisting') return resyncAdvice(situation);
   return whileActiveRests(reason, situation);

@@ -3,7 +3,8 @@
  * acknowledges on a mirror, syncing stops. Only a switch turns the direction.
  *
  * An acknowledgement cannot be undone. To isthmus, a drill looks like a failover, and an empty token file like an outage. So the
- * rule never concludes that an application has left its cluster.
+ * rule never concludes that an application has left its cluster. Nor does it conclude that a subscription without a trace of
+ * consumers is unused: a mirror is a subscription that isthmus has created, or that a command has named.
  */
 
 /** Only a `mirror` gets acknowledgements. `waiting` can end by itself, and `stopped` ends only with a command. */
@@ -30,8 +31,12 @@ export interface ClusterFacts {
   readonly isGuess?: boolean | undefined;
   /** True for a mirror whose original was absent, and is there again. The new one's position proves nothing about the old backlog. */
   readonly hasNewOriginal?: boolean | undefined;
-  /** True for a replicated subscription of Pulsar. */
+  /** True for a replicated subscription of Pulsar, on a cluster that replicates to the others. */
   readonly isReplicated?: boolean | undefined;
+  /** True if isthmus has created the subscription, and it has no role yet. */
+  readonly isCreated?: boolean | undefined;
+  /** True if the cluster stores that consumers have acknowledged. A Pulsar broker forgets that when it unloads the topic. */
+  readonly remembersConsumers?: boolean | undefined;
   /** For a cluster that lacks the subscription: false if a new one would begin at the first entry. */
   readonly hasHistory?: boolean | undefined;
   /**
@@ -46,14 +51,14 @@ export interface RoleFacts {
   readonly stored: string | undefined;
   /** The setting `active`. */
   readonly setting: string | undefined;
-  /** True if only a pattern selects the subscription. A listed name is the operator's order to make each standby a mirror. */
+  /** True if only a pattern selects the subscription. */
   readonly isByPattern: boolean;
   readonly clusters: readonly ClusterFacts[];
 }
 
 /**
  * - `unanswered`: one of the two clusters cannot be read. `orphaned`: the active cluster lacks the subscription.
- * - `retired`: the stored active cluster has left the topic. `preexisting`: a pattern has found the subscription on the standby too.
+ * - `retired`: the stored active cluster has left the topic. `preexisting`: isthmus has not created the standby's subscription.
  * - `visited`: the standby shows a trace of consumers. `contested`: another standby does, and no role is stored yet.
  * - `idle`, `unobserved`: no consumer acknowledges on the active cluster. `unconfirmed`: none ever has, and no setting names it.
  * - `uncompared`, `unproven`: see `difference`. `returned`: the mirror would lose messages by following a new original.
@@ -105,10 +110,25 @@ export function decideRoles(facts: RoleFacts): RoleDecision {
   return { active: name, standbys: new Map(standbys.map((one) => [one.cluster, verdictOf(one, context)])) };
 }
 
+/** True if `to` is among the clusters that are `lacking` the subscription, and a new one there would be a mirror of `from`. */
+export function needsCreation(
+  facts: RoleFacts,
+  lacking: readonly string[],
+  { from, to }: Readonly<Record<'from' | 'to', string>>,
+): boolean {
+  if (!lacking.includes(to)) return false;
+  const clusters = facts.clusters.map(
+    (one): ClusterFacts => (lacking.includes(one.cluster) ? { ...one, presence: 'absent', hasHistory: false } : one),
+  );
+  const { active, standbys } = decideRoles({ ...facts, clusters });
+  return active === from && standbys.get(to)?.state === 'mirror';
+}
+
 /** The only cluster on which consumers have acknowledged, or else the only one with the subscription. */
 function onlyCandidate(clusters: readonly ClusterFacts[]): string | undefined {
   const used = clusters.filter(isUsed);
-  const [only, other] = used.length > 0 ? used : clusters.filter(({ presence }) => presence !== 'absent');
+  const originals = clusters.filter(({ presence, isCreated }) => presence !== 'absent' && !isCreated);
+  const [only, other] = used.length > 0 ? used : originals;
   return other === undefined && only?.presence === 'present' ? only.cluster : undefined;
 }
 
@@ -148,19 +168,29 @@ function withoutRole(one: ClusterFacts, context: Context): StandbyVerdict {
   if (one.presence === 'unknown' || active?.presence === 'unknown') return waiting('unanswered');
   if (active === undefined) return waiting('idle');
   if (active.presence === 'absent') return waiting('orphaned');
-  // An unload resets the counters of a subscription, so one without a trace can belong to a job that is between its runs.
-  // Pulsar creates a replicated subscription on the standby itself, and acknowledges there anyway.
-  const isOfPulsar = one.isReplicated && active.isReplicated;
-  if (context.isByPattern && one.presence === 'present' && !isOfPulsar) return waiting('preexisting');
+  if (mayBeOfApplication(one, active, context)) return waiting('preexisting');
   if (hasTrace(one)) return waiting('visited');
   if (stored === undefined && standbys.some(hasTrace)) return waiting('contested');
-  return one.presence === 'absent' ? toCreate(one, active, context) : toTakeOver(one, context);
+  if (one.presence === 'absent') return toCreate(one, active, context);
+  if (!one.isCreated) return toTakeOver(one, context);
+  const verdict = toCreate(one, active, context);
+  return verdict === GUESS ? waiting('unconfirmed') : verdict;
 }
+
+/** An unload resets the counters of a subscription, so one without a trace can belong to a job that is between its runs. */
+function mayBeOfApplication(one: ClusterFacts, active: ClusterFacts, { isByPattern }: Context): boolean {
+  if (!isPreexisting(one)) return false;
+  // Pulsar creates a replicated subscription on the standby itself, and acknowledges there anyway.
+  if (one.isReplicated && active.isReplicated) return false;
+  return isByPattern || !one.remembersConsumers;
+}
+
+const isPreexisting = ({ presence, isCreated }: ClusterFacts) => presence === 'present' && !isCreated;
 
 function toCreate(one: ClusterFacts, active: ClusterFacts, context: Context): StandbyVerdict {
   if (context.stored !== undefined) return MIRROR;
   // The first mirror stores the active cluster. A wrong setting must not do that while the application has another cluster.
-  if (!isConsumed(context) && context.standbys.some(({ presence }) => presence === 'present')) return waiting('idle');
+  if (!isConsumed(context) && context.standbys.some(isPreexisting)) return waiting('idle');
   if (isConfirmed(context)) return MIRROR;
   return hasTrace(active) || one.hasHistory === false ? GUESS : waiting('unconfirmed');
 }
@@ -185,6 +215,6 @@ export function maySwitchUnasked(isActive: boolean | undefined, to: ClusterFacts
   if (to.difference === 'none') return true;
   if (isActive === false || isUsed(to) || to.role === 'kept' || to.hasNewOriginal) return false;
   if (isActive && (to.presence === 'absent' || isSureMirror(to))) return true;
-  if (isByPattern && to.presence === 'present' && to.role === undefined) return false;
+  if (isByPattern && isPreexisting(to) && to.role === undefined) return false;
   return to.difference === 'processed' && (isActive === true || !hasTrace(to));
 }

@@ -12,6 +12,10 @@ export interface SubscriptionRoles {
   readonly remembersConsumers: boolean;
   /** False if the cluster remembers no consumer. A lock counts as a consumer until `touch`, if the cluster has that. */
   hadConsumers(subscription: string): Promise<boolean>;
+  /** The type that `create` needs to create the same subscription on another cluster. */
+  typeOf?(subscription: string): Promise<string>;
+  /** Creates a subscription before all messages that the cluster has. Returns false if the name is taken, and changes nothing then. */
+  create?(subscription: string, type: string | undefined): Promise<boolean>;
   /** Makes all messages that the cluster still has unacknowledged. */
   rewind(subscription: string): Promise<void>;
   /**

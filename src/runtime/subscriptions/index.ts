@@ -9,6 +9,7 @@
  */
 export type { SubscriptionTopic } from './arrival.js';
 export { eachOnce, withAttempts } from './attempts.js';
+export { notingSubscriptions } from './created-with-topic.js';
 export { type FailoverOptions, type FailoverResult, failOverSubscription } from './failover/failover.js';
 export {
   type FollowedSubscription,

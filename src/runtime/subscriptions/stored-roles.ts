@@ -28,6 +28,11 @@ export async function storeRoles(cluster: SubscriptionCluster, subscription: str
   if (!isSameRoles(joined, stored)) await cluster.roles?.write(subscription, CLUSTER_ROLES.format(joined));
 }
 
+/** Stores that isthmus has created the subscription on a cluster, so that it can become a mirror without a command. */
+export function noteCreated(cluster: SubscriptionCluster, subscription: string): Promise<void> {
+  return storeRoles(cluster, subscription, { ...NO_ROLES, created: [cluster.cluster] });
+}
+
 interface Declaration {
   readonly subscription: string;
   readonly active: SubscriptionCluster;

@@ -22,6 +22,8 @@ export interface TopicCreationOptions {
   readonly directions: (topic: string) => readonly (readonly [from: string, to: string])[];
   /** True if the topic is selected by its exact name. Such a topic stays tracked even when no source cluster has it. */
   readonly isNamed: (topic: string) => boolean;
+  /** Wraps the admin with which a topic is created on a cluster. */
+  readonly creating?: (admin: TopicAdmin, topic: string, cluster: string) => TopicAdmin;
   /** Reports that the topic and all its segments exist on a cluster. May be called repeatedly for the same cluster. */
   readonly onFound: (topic: string, cluster: string) => void;
   /** True if a newly created topic gets the subscriptions, properties and policies of the source topic. */
@@ -121,7 +123,7 @@ export class TopicCreation {
     const creator = createTopicCreator(
       {
         local: () => scalableOnly(source),
-        remote: () => destination,
+        remote: () => this.options.creating?.(destination, topic, to) ?? destination,
         // A stub replicator that copies nothing. The topic creator starts it once both clusters have the topic.
         replicator: () => ({
           start: () => {

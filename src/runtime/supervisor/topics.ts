@@ -3,6 +3,7 @@ import { placeText } from '../../core/health/index.js';
 import { isPattern, messageTtlSeconds, namedTopics, type Selection, settingsFor } from '../../core/selection/index.js';
 import { after, getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster } from '../../ports/index.js';
+import { notingSubscriptions } from '../subscriptions/index.js';
 import type { Context } from './context.js';
 import type { Job, JobKind } from './job.js';
 import type { Leadership } from './leadership.js';
@@ -76,6 +77,11 @@ export class Topics {
         // The creator remembers a topic that was deleted later, so trust the list of the cluster if there is one.
         if (!this.searches.get(cluster)?.lacks(topic)) this.add(topic, cluster);
       },
+      creating: (admin, topic, cluster) =>
+        notingSubscriptions(admin, {
+          cluster: () => context.clusters.get(cluster)?.subscriptions?.(topic),
+          entries: () => settingsFor(this.current, topic).subscriptions,
+        }),
     });
   }
 

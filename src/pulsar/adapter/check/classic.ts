@@ -22,6 +22,7 @@ import { notChecked, policiesHidden } from './not-checked.js';
 import { standbyFindings } from './standbys.js';
 import { type Checked, coverageOf, unknownSubscriptions } from './subscriptions.js';
 import type { ClusterSurvey } from './survey.js';
+import { waitingOnClassic } from './waiting-subscriptions.js';
 
 /** `configured` also has the names of the clusters that cannot be used. */
 export async function checkClassicTopics(survey: ClusterSurvey, configured: readonly string[]): Promise<Checked> {
@@ -87,6 +88,7 @@ export async function checkClassicTopics(survey: ClusterSurvey, configured: read
       ...findings,
       ...ofStandbys.filter(({ code, severity }) => !(isHidden && code === 'notChecked' && severity === 'advice')),
       ...classicFindings({ topic, settings, sites, configured, subscriptionPrefix, isNamed: entries.has(topic) }),
+      ...waitingOnClassic(topic, sites, { names: listed, setting: given.active }),
     ];
   });
   const wanted = topics.map((topic) => ({

@@ -32,7 +32,7 @@ import { legacyFindings } from './legacy-history.js';
 import { checkNamespace, checkStatePolicies, creationRights, topicsOn } from './policies.js';
 import { scalingFindings } from './scaling.js';
 import { scalableStandbys } from './standbys.js';
-import { subscriptionFindings, undeclaredStandbys } from './subscriptions.js';
+import { subscriptionFindings, waitingOnScalable } from './subscriptions.js';
 import { type ClusterSurvey, survey } from './survey.js';
 
 /** All namespaces have the same brokers, so a few are enough to reach them. */
@@ -95,7 +95,7 @@ export async function checkClusters(
       ? await each(usable.values(), (one) => leftovers(one, selection))
       : [],
     // The search for leftovers has connected to the state topics that exist.
-    await undeclaredStandbys(found, scalable?.found),
+    await waitingOnScalable(found, scalable?.found),
   ];
   return {
     ...found,

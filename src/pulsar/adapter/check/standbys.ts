@@ -6,6 +6,7 @@ import type { PlacedFinding } from '../../../ports/index.js';
 import { type StandbyGap, standbyComparison } from '../move/index.js';
 import { each } from './each.js';
 import { notChecked, policiesHidden } from './not-checked.js';
+import { type Found, namesIn } from './subscriptions.js';
 import type { ClusterSurvey } from './survey.js';
 
 interface Protected {
@@ -48,11 +49,11 @@ export async function standbyFindings(
 /** `found` has the subscriptions of the scalable topics for which a failover is prepared. */
 export function scalableStandbys(
   { selection, clusters, listed }: ClusterSurvey,
-  found: ReadonlyMap<string, readonly string[]> = new Map(),
+  found: Found = new Map(),
 ): Promise<readonly PlacedFinding[]> {
-  return each(found, ([topic, names]) => {
+  return each(found, ([topic, byCluster]) => {
     const { directions: all, active } = settingsFor(selection, topic);
     const directions = all.filter((pair) => pair.every((name) => listed.get(topic)?.has(name)));
-    return standbyFindings(clusters, { topic, isClassic: false, directions, names: [...new Set(names)], active });
+    return standbyFindings(clusters, { topic, isClassic: false, directions, names: namesIn(byCluster), active });
   });
 }

@@ -10,7 +10,7 @@ import {
   subscriptionsFor,
   unlistedSubscriptions,
 } from '../../../core/selection/index.js';
-import { CLUSTER_ROLES } from '../../../core/subscriptions/index.js';
+import { CLUSTER_ROLES, joinRoles, NO_ROLES, roleOf } from '../../../core/subscriptions/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { didYouMean, getOrCreate } from '../../../platform/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
@@ -18,6 +18,7 @@ import { applicationSubscriptions } from '../subscriptions/index.js';
 import { each } from './each.js';
 import { notChecked } from './not-checked.js';
 import type { ClusterSurvey } from './survey.js';
+import { waitingFindings } from './waiting-subscriptions.js';
 
 interface Wanted {
   readonly topic: string;
@@ -28,6 +29,13 @@ interface Wanted {
 
 /** Returns the subscriptions that a topic has on any cluster; undefined if they are not known. */
 type Existing = (topic: string) => Promise<readonly string[] | 'absent' | undefined>;
+
+/** The subscriptions of applications, by topic and cluster. */
+export type Found = ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>;
+
+export function namesIn(byCluster: ReadonlyMap<string, readonly string[]>): readonly string[] {
+  return [...new Set([...byCluster.values()].flat())];
+}
 
 export interface Checked {
   readonly findings: readonly PlacedFinding[];
@@ -48,15 +56,14 @@ export function coverageOf(selection: Selection, stored: Iterable<string>, isCla
   };
 }
 
-/** `found` has the subscriptions of applications, by topic. */
 export async function subscriptionFindings({
   selection,
   clusters,
   selected,
   listed,
-}: ClusterSurvey): Promise<Checked & { readonly found: ReadonlyMap<string, readonly string[]> }> {
+}: ClusterSurvey): Promise<Checked & { readonly found: Found }> {
   const unread: PlacedFinding[] = [];
-  const found = new Map<string, string[]>();
+  const found = new Map<string, Map<string, readonly string[]>>();
   const read: Existing = async (topic) => {
     const lists = [...clusters.values()]
       .filter(({ name }) => settingsFor(selection, topic).directions.flat().includes(name))
@@ -66,7 +73,7 @@ export async function subscriptionFindings({
         try {
           if (all.type !== 'ok') throw new Error(all.reason);
           const own = await applicationSubscriptions(admin, topic, subscriptionPrefix, all.value);
-          getOrCreate(found, topic, () => []).push(...own);
+          getOrCreate(found, topic, () => new Map()).set(cluster, own);
           return [...all.value.keys()];
         } catch (error) {
           unread.push(notChecked({ topic, cluster }, 'its subscriptions', messageOf(error)));
@@ -91,7 +98,7 @@ export async function subscriptionFindings({
   });
   const unknown = await unknownSubscriptions(wanted, async (topic) => known.get(topic));
   const uncoveredOn = coverageOf(selection, listed.keys(), false);
-  const uncovered = [...found].flatMap(([topic, names]) => uncoveredOn(topic, names));
+  const uncovered = [...found].flatMap(([topic, byCluster]) => uncoveredOn(topic, namesIn(byCluster)));
   return { findings: [...unknown, ...unread], uncovered, found };
 }
 
@@ -142,24 +149,30 @@ async function otherSubscriptions(
   return others;
 }
 
-/** Names the scalable topics whose standby neither the settings nor a switch has declared. Reads only connected state topics. */
-export function undeclaredStandbys(
-  { selection, clusters, selected }: ClusterSurvey,
-  found: ReadonlyMap<string, readonly string[]> | undefined,
+/** Names the subscriptions of scalable topics that will wait for a command. Reads only connected state topics. */
+export function waitingOnScalable(
+  { selection, clusters }: ClusterSurvey,
+  found: Found = new Map(),
 ): Promise<readonly PlacedFinding[]> {
   const states = [...clusters.values()].flatMap(({ state }) => (state.isConnected ? state : []));
-  const isDeclared = (roles: unknown) => roles !== undefined && CLUSTER_ROLES.parse(roles).active !== undefined;
-  return each(selected, async (topic) => {
-    const { subscriptions: entries, active } = settingsFor(selection, topic);
-    const subscriptions = listedSubscriptions(entries, found?.get(topic));
-    if (active !== undefined || subscriptions.length === 0) return [];
-    const names = await Promise.all(states.map((state) => state.loadRoles(topic)))
-      .then((stored) => subscriptions.filter((name) => !stored.some((roles) => isDeclared(roles.get(name)))))
-      .catch(messageOf);
-    if (typeof names === 'string') return [notChecked({ topic }, 'the roles of its clusters', names)];
-    if (names.length === 0) return [];
-    const what = `the standby of ${names.join(', ')} is no mirror, so isthmus acknowledges nothing there, and its backlog grows`;
-    const remedy = 'set active to the cluster of the consumers';
-    return [{ severity: 'advice', code: 'failoverAtRisk', place: { topic }, where: `topic ${topic}`, what, remedy }];
+  return each(found, async ([topic, byCluster]) => {
+    const { subscriptions: entries, active: setting } = settingsFor(selection, topic);
+    const stored = await Promise.all(states.map((state) => state.loadRoles(topic))).catch(messageOf);
+    if (typeof stored === 'string') return [notChecked({ topic }, 'the roles of its clusters', stored)];
+    return listedSubscriptions(entries, namesIn(byCluster)).flatMap((subscription) => {
+      const copies = stored.flatMap((all) => (all.has(subscription) ? CLUSTER_ROLES.parse(all.get(subscription)) : []));
+      const roles = copies.reduce(joinRoles, NO_ROLES);
+      const active = roles.active ?? setting;
+      const holders = [...byCluster].flatMap(([cluster, names]) => (names.includes(subscription) ? cluster : []));
+      if (active !== undefined && !holders.includes(active)) return [];
+      const isSettled = (cluster: string) =>
+        roles.created?.includes(cluster) || (active !== undefined && roleOf(roles, cluster) !== undefined);
+      return waitingFindings({
+        topic,
+        subscription,
+        active,
+        clusters: holders.filter((one) => !isSettled(one)).sort(),
+      });
+    });
   });
 }

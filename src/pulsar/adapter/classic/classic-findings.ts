@@ -261,16 +261,6 @@ function* activeNotes(
         'set active to the cluster of its consumers',
       );
   }
-  for (const name of active === undefined ? subscriptions : []) {
-    const plain = sites
-      .flatMap(({ use }) => use?.subscriptions.get(name) ?? [])
-      .filter(({ mirrorOf }) => mirrorOf === undefined);
-    if (plain.length > 1)
-      yield risk(
-        `the standby of ${name} is no mirror, and gets no acknowledgements until the active cluster is certain`,
-        'set active to the cluster of its consumers',
-      );
-  }
 }
 
 function* stopNotes({ settings: { subscriptions = [] }, sites }: ClassicFacts): Iterable<Note> {

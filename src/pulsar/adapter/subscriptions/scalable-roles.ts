@@ -10,13 +10,13 @@ import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
 import type { StateTopic } from '../state/index.js';
 import { recentLimits } from '../topic/index.js';
+import { coverSealed, createSubscription, NEAR_QUOTA } from './creation.js';
 import { type PulsarSubscriptionOptions, segmentStatistics, statisticsOf } from './observe.js';
 import { segmentTopicsOf } from './segments.js';
 
 /** The types with which stream and queue consumers connect to a segment. `touch` has the remaining one. */
 const CONSUMER_TYPES: readonly unknown[] = ['Exclusive', 'Shared', 'Key_Shared'];
 const POLICIES_MS = 20_000;
-const NEAR_QUOTA = 0.8;
 
 export function scalableRoles(
   options: Omit<PulsarSubscriptionOptions, 'subscription'>,
@@ -29,6 +29,14 @@ export function scalableRoles(
   return {
     load: async (subscription) => (await state.loadRoles(topic)).get(subscription),
     write: (subscription, roles) => state.writeRoles(topic, subscription, roles),
+    typeOf: async (subscription) => (await statisticsOf({ ...options, subscription })).type,
+    async create(subscription, type) {
+      const created = { ...options, subscription };
+      if (!(await createSubscription(created, type, (await orUndefined(limits))?.backlogQuota))) return false;
+      // The first advance of the mirror covers the sealed segments too, so a failure here only delays that.
+      await orUndefined(() => coverSealed(created).finally(() => touch(created)));
+      return true;
+    },
     async rewind(subscription) {
       const answer = await options.admin.rewindSubscription(topic, subscription);
       if (answer.type !== 'ok') throw new Error(`${options.cluster} has not rewound ${subscription}: ${answer.reason}`);

@@ -277,7 +277,9 @@ export class Roles {
     if (!this.isCurrent(view, name)) return { ...facts, presence: 'unknown', consumers: 'none' };
     if (stored === undefined && facts.presence === 'absent')
       return { ...facts, hasHistory: group.some((other) => hasHistory(view, other, name)) };
-    return { ...facts, difference: this.differences.get(keyOf(view, name)) };
+    // Pulsar syncs a replicated subscription only if all clusters answer each other.
+    const isReplicated = facts.isReplicated && group.every((other) => other === view || view.sendsTo(other));
+    return { ...facts, isReplicated, difference: this.differences.get(keyOf(view, name)) };
   }
 
   /** A later subscription of the same name may belong to another application. */

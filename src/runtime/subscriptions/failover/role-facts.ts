@@ -22,6 +22,8 @@ export interface RoleSurvey {
   readonly copies: ReadonlyMap<SubscriptionCluster, ClusterRoles>;
   readonly consumerReports: readonly ConsumerReport[];
   readonly clusters: readonly ClusterFacts[];
+  /** The standbys that lack the subscription, and on which it can be created. They are `unknown` in `clusters`. */
+  readonly lacking: readonly string[];
   /** Why a cluster could not be read. */
   readonly errors: ReadonlyMap<string, unknown>;
   /** True if no cluster may have `roles` yet. The next survey keeps them, because the consumers that caused a stop may have left. */
@@ -65,13 +67,17 @@ export async function surveyRoles(
     });
   });
   const consumerReports = answers.map(([, report]) => report);
-  // Only the active cluster counts as absent. The rule would take an absent standby for one to create, which only applications do here.
-  const isRefused = ({ cluster }: SubscriptionCluster) =>
-    cluster === roles.active && errors.size === 1 && errors.get(cluster) instanceof IsthmusError;
-  const listings = await ask(pair.filter(isRefused), async (port) => port.names?.());
-  const presence = listings.some(([, names]) => names?.includes(subscription) === false) ? 'absent' : 'unknown';
+  const isWanted = (port: SubscriptionCluster) => port.cluster === roles.active || port.roles?.create !== undefined;
+  const refusing = [...copies.keys()].filter(
+    (port) => isWanted(port) && errors.get(port.cluster) instanceof IsthmusError,
+  );
+  const listings = await ask(consumerReports.length > 0 ? refusing : [], async (port) => port.names?.());
+  const absent = listings.flatMap(([{ cluster }, names]) => (names?.includes(subscription) === false ? cluster : []));
+  // An absent standby gets no role, because an application could create the subscription before isthmus does.
+  const lacking = absent.filter((cluster) => cluster !== roles.active);
   const clusters = [...pair, ...asked].map(({ cluster }): ClusterFacts => {
     const own = consumerReports.find((one) => one.cluster === cluster);
+    const presence = cluster === roles.active && absent.includes(cluster) ? 'absent' : 'unknown';
     if (own === undefined) return { cluster, presence, role: roleOf(roles, cluster), consumers: 'none' };
     const before = previous?.consumerReports.find((one) => one.cluster === cluster)?.lastAcknowledgement;
     const facts = { ...factsOf(roles, own, before), ...originalOf(roles, cluster) };
@@ -81,7 +87,7 @@ export async function surveyRoles(
     const source = consumerReports.find((one) => one !== own && one.lastAcknowledgement > 0);
     return { ...facts, difference: source && (isAccountedFor(source, own) ? 'processed' : 'unproven') };
   });
-  return { roles, copies, consumerReports, clusters, errors };
+  return { roles, copies, consumerReports, clusters, lacking, errors };
 }
 
 /**

@@ -6,8 +6,10 @@ import {
   type ClusterRoles,
   decideRoles,
   isAccountedFor,
+  joinRoles,
   maySwitch,
   NO_ROLES,
+  needsCreation,
   roleOf,
   type StandbyReport,
   type StandbyVerdict,
@@ -119,7 +121,28 @@ export class RoleWatch {
     return this.pair.find(({ roles }) => roles === undefined)?.cluster;
   }
 
+  /** Creates the standby's subscription if it is missing, and then decides again. */
   private async decide(): Promise<void> {
+    const [source, standby] = this.pair;
+    const { isMissing, errors } = await this.decideOnce();
+    const isCreated = isMissing && (await this.createStandby(source, standby));
+    const [failure] = isCreated ? (await this.decideOnce()).errors : errors;
+    if (failure !== undefined) throw failure;
+  }
+
+  private async createStandby(source: SubscriptionCluster, standby: SubscriptionCluster): Promise<boolean> {
+    const { subscription } = this;
+    const type = await source.roles?.typeOf?.(subscription);
+    this.options.signal.throwIfAborted();
+    if ((await standby.roles?.create?.(subscription, type)) !== true) return false;
+    // The next decision stores this, and so does a later one if the standby fails now.
+    const roles = joinRoles(this.survey?.roles ?? NO_ROLES, { ...NO_ROLES, created: [standby.cluster] });
+    this.survey &&= { ...this.survey, roles, isUnstored: true };
+    return true;
+  }
+
+  /** `isMissing` is true if the standby lacks a subscription that would be a mirror. `errors` are those of the two clusters. */
+  private async decideOnce(): Promise<{ readonly isMissing: boolean; readonly errors: readonly unknown[] }> {
     const { subscription, pair } = this;
     const { topic, from, to, signal, isByPattern } = this.options;
     const names = new Set(topic.directions().flat());
@@ -131,7 +154,8 @@ export class RoleWatch {
     const unasked = [...names]
       .filter(isUnasked)
       .map((cluster) => ({ cluster, presence: 'unknown', consumers: 'none' }) as const);
-    const decision = decideRoles({ stored: before.active, setting, isByPattern, clusters: [...clusters, ...unasked] });
+    const facts = { stored: before.active, setting, isByPattern, clusters: [...clusters, ...unasked] };
+    const decision = decideRoles(facts);
     const roles = afterDecision(before, decision, { consumerReports, clusters, setting });
     signal.throwIfAborted();
     const outdated = [...copies].filter(([, copy]) => !isSameRoles(copy, roles));
@@ -142,9 +166,12 @@ export class RoleWatch {
     this.noteStatus(roles, decision.active, verdict);
     await allEnded(outdated.map(([port]) => storeRoles(port, subscription, roles)));
     this.survey = { ...survey, roles };
-    const failed = [from, to].find((name) => errors.has(name));
-    this.allows = { advance: isMirror && failed === undefined, failover: isMirror };
-    if (failed !== undefined) throw errors.get(failed);
+    const failed = [from, to].filter((name) => errors.has(name));
+    this.allows = { advance: isMirror && failed.length === 0, failover: isMirror };
+    return {
+      isMissing: !errors.has(from) && needsCreation(facts, survey.lacking, { from, to }),
+      errors: failed.map((name) => errors.get(name)),
+    };
   }
 
   /** Another process decides. It alone knows what a standby waits for. */
