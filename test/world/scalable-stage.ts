@@ -29,7 +29,7 @@ function siteOf(broker: Broker) {
   furnish(broker, PLAIN);
   controller.create(TOPIC, 1);
   const layout = disk.scalables.get(TOPIC) as Scalable;
-  controller.subscribe(TOPIC, layout, APP, 'STREAM');
+  const subscribe = () => void controller.subscribe(TOPIC, layout, APP, 'STREAM');
   const [segment = ''] = Array.from(layout.segments.values(), (one) => segmentName(TOPIC, one));
   const topic = () => broker.topic(segment) as Topic;
   const subscription = () => topic().subscriptions.get(APP) as Subscription;
@@ -72,10 +72,11 @@ function siteOf(broker: Broker) {
       await meanwhile();
       subscription().remove(consumer);
     },
+    subscribe,
     unsubscribe: () => broker.controller.unsubscribe(TOPIC, APP),
     /** Creates the subscription again, after all stored messages. */
     subscribeAtEnd() {
-      controller.subscribe(TOPIC, layout, APP, 'STREAM');
+      subscribe();
       subscription().clear();
     },
     clear: () => subscription().clear(),
@@ -96,9 +97,12 @@ function siteOf(broker: Broker) {
 }
 export type Site = ReturnType<typeof siteOf>;
 
-export function stageOf(brokers: Record<'east' | 'west', Broker>) {
+/** The standby has the subscription already, unless isthmus is to create it. */
+export function stageOf(brokers: Record<'east' | 'west', Broker>, { isPrepared = true } = {}) {
   const east = siteOf(brokers.east);
   const west = siteOf(brokers.west);
+  east.subscribe();
+  if (isPrepared) west.subscribe();
   const notices: string[] = [];
   let supervisor: ReturnType<typeof createSupervisor> | undefined;
   const command = (source: Site, answer: boolean) => {

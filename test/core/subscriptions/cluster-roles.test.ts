@@ -45,12 +45,15 @@ const failedOver = (roles: ClusterRoles) => declareFailover(roles, { lost: 'a', 
 const confirmed = (roles: ClusterRoles) => declareFailover(roles, { lost: 'a', isApplication: true }, IDLE, 0);
 const summary = (roles: ClusterRoles) =>
   ['a', 'b', 'c'].map((name) => (name === roles.active ? 'active' : (roleOf(roles, name) ?? 'none'))).join(' ');
-const FIRST = look(NO_ROLES, 'a', 'a');
+const createdOn = (...created: string[]): ClusterRoles => ({ ...NO_ROLES, created });
+const FIRST = look(createdOn('b', 'c'), 'a', 'a');
 const IN_OUTAGE = look(FIRST, 'b', 'a', 'a');
 
 it.each([
   ['a setting stores no active cluster without a mirror', look(NO_ROLES, 'a', 'b'), 'used none none'],
-  ['a setting makes the first mirrors', FIRST, 'active mirror mirror'],
+  ['a setting makes mirrors of the subscriptions that isthmus has created', FIRST, 'active mirror mirror'],
+  ['a setting makes no mirror of other subscriptions', look(createdOn('c'), 'a', 'a'), 'active none mirror'],
+  ['without a setting, consumers make no mirror of other subscriptions', look(NO_ROLES, 'b'), 'none used none'],
   ['a consumer stops its own mirror', look(FIRST, 'b'), 'active used mirror'],
   ['a consumer stops its mirror in an outage too', look(FIRST, 'b', 'a', 'a'), 'active used mirror'],
   ['a failover to a mirror makes the lost cluster one', failedOver(FIRST), 'mirror active mirror'],
@@ -88,7 +91,7 @@ it.each([
 });
 
 it.each([
-  ['first mirrors', look(NO_ROLES, 'a', 'a'), switched(NO_ROLES, 'a', 'b')],
+  ['first mirrors', FIRST, switched(NO_ROLES, 'a', 'b')],
   ['a stop', look(FIRST, 'b'), switched(FIRST, 'a', 'b')],
   ['a stop in an outage', look(FIRST, 'c', 'a', 'a'), switched(FIRST, 'a', 'b')],
 ])('a process that stores %s from an old view does not undo a switch', (_, old, declared) => {
@@ -96,7 +99,13 @@ it.each([
 });
 
 it('two processes that make first mirrors by opposite settings leave neither of those clusters a mirror', () => {
-  expect(joinRoles(FIRST, look(NO_ROLES, 'b', 'b')).mirrors).toEqual(['c']);
+  expect(joinRoles(FIRST, look(createdOn('a', 'c'), 'b', 'b')).mirrors).toEqual(['c']);
+});
+
+it('the roles remember who has created a subscription beyond a command, until it has a role', () => {
+  const joined = joinRoles(switched(NO_ROLES, 'b', 'a'), createdOn('b', 'c'));
+  expect(CLUSTER_ROLES.parse(CLUSTER_ROLES.format(joined)).created).toEqual(['c']);
+  expect(look(joined, 'a')).toMatchObject({ mirrors: ['b', 'c'], created: undefined });
 });
 
 it('a failover keeps the setting that shows that the subscription was synced', () => {

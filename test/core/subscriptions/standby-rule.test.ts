@@ -27,6 +27,8 @@ function factsOf(cluster: string, text: string): ClusterFacts {
     consumers: among(WORDS.consumers) ?? 'none',
     isUnobserved: words.includes('unobserved'),
     isGuess: words.includes('guess'),
+    isCreated: words.includes('created'),
+    isReplicated: words.includes('replicated'),
     hasHistory: words.includes('empty') ? false : undefined,
     difference: Object.entries(DIFFERENCES).find(([word]) => words.includes(word))?.[1],
   };
@@ -48,34 +50,50 @@ const TABLE: Record<string, readonly Row[]> = {
     ['waits if only a silent cluster may have it', '', '', 'unknown, absent empty', '? | a: waiting unanswered | b: waiting idle'],
     ['waits while a silent cluster may have the application', '', '', 'visited, absent, unknown', '? | a: waiting idle | b: waiting idle | c: waiting unanswered'],
     ['is created although a third cluster is silent, if the setting names the active one', '', 'a', ', absent, unknown', 'a | b: mirror | c: waiting unanswered'],
-    ['waits while the setting may be wrong about two others', '', 'a', ', absent, ', 'a | b: waiting idle | c: waiting idle'],
-    ['is created beside another standby when consumers acknowledge', '', 'a', 'acknowledging, absent, ', 'a | b: mirror | c: mirror'],
-    ['is created beside a waiting standby if the active cluster is stored', 'a', '', ', absent, visited', 'a | b: mirror | c: waiting visited'],
+    ['waits while the setting may be wrong about two others', '', 'a', ', absent, ', 'a | b: waiting idle | c: waiting preexisting'],
+    ['is created beside another standby when consumers acknowledge', '', 'a', 'acknowledging, absent, ', 'a | b: mirror | c: waiting preexisting'],
+    ['is created beside a waiting standby if the active cluster is stored', 'a', '', ', absent, created visited', 'a | b: mirror | c: waiting visited'],
     ['stays stopped if its consumers had acknowledged', 'a', '', 'acknowledging, absent used', 'a | b: stopped used'],
   ],
-  'a standby that has the subscription': [
-    ['becomes a mirror when consumers acknowledge on the named cluster', '', 'a', 'acknowledging, unproven', 'a | b: mirror'],
-    ['becomes a mirror when consumers acknowledge on the stored cluster', 'a', '', 'acknowledging, ', 'a | b: mirror'],
-    ['waits while the consumers of the named cluster are only connected', '', 'a', 'visited, ', 'a | b: waiting idle'],
-    ['waits after the consumers of the named cluster have left', '', 'a', 'acknowledged, ', 'a | b: waiting idle'],
-    ['waits if it shows a trace of consumers', '', 'a', 'acknowledging, visited', 'a | b: waiting visited'],
-    ['waits if another standby shows a trace of consumers', '', 'a', 'acknowledging, , visited', 'a | b: waiting contested | c: waiting visited'],
-    ['keeps the backlog of a stopped job if the setting is wrong', '', 'b', 'acknowledged, ', 'b | a: stopped used'],
-    ['keeps the backlog of a job without a trace if the setting is wrong', '', 'b', ', ', 'b | a: waiting idle'],
-    ['waits if the named cluster lacks the subscription', '', 'b', ', absent', 'b | a: waiting orphaned'],
-    ['waits while it cannot be read', 'a', '', 'acknowledging, unknown', 'a | b: waiting unanswered'],
-    ['waits while the named cluster is silent', '', 'a', 'unknown, ', 'a | b: waiting unanswered'],
+  'a subscription of the standby that isthmus has not created': [
+    ['waits although consumers acknowledge on the named cluster', '', 'a', 'acknowledging, equal', 'a | b: waiting preexisting'],
+    ['waits although consumers acknowledge on the stored cluster', 'a', '', 'acknowledging, processed', 'a | b: waiting preexisting'],
+    ['waits if no setting names the cluster whose consumers acknowledge', '', '', 'processed, acknowledging', 'b | a: waiting preexisting'],
+    ['becomes a mirror if Pulsar syncs it anyway', '', 'a', 'acknowledging replicated, replicated', 'a | b: mirror'],
+    ['waits if only the active subscription is replicated by Pulsar', '', 'a', 'acknowledging replicated, ', 'a | b: waiting preexisting'],
     ['stops if both regions consume', '', 'a', 'acknowledging, acknowledging', 'a | b: stopped used'],
   ],
-  'without a setting or a stored role, a standby': [
-    ['is compared with the only cluster whose consumers acknowledge', '', '', 'acknowledging, ', 'a | b: waiting uncompared'],
-    ['becomes a mirror if it has the same backlog', '', '', 'acknowledging, equal', 'a | b: mirror'],
-    ['becomes a mirror if consumers account for the difference', '', '', 'acknowledging, processed', 'a | b: mirror'],
-    ['waits if a switch would ask', '', '', 'acknowledging, unproven', 'a | b: waiting unproven'],
-    ['waits until the consumers acknowledge again', '', '', 'acknowledged, processed', 'a | b: waiting idle'],
-    ['is not chosen by a connection', '', '', 'visited, processed', '? | a: waiting idle | b: waiting idle'],
-    ['stops if both regions consume', '', '', 'acknowledging, acknowledged', '? | a: stopped used | b: stopped used'],
-    ['stays stopped while the other region is deployed', '', '', 'acknowledging, used', '? | a: stopped used | b: stopped used'],
+  'a subscription that isthmus has created, and that has no role yet,': [
+    ['becomes a mirror of the named cluster', '', 'a', ', created', 'a | b: mirror'],
+    ['becomes a mirror under a pattern too', '', 'a', 'pattern, created', 'a | b: mirror'],
+    ['becomes a mirror when consumers acknowledge on the original', '', '', 'acknowledging, created', 'a | b: mirror'],
+    ['waits while consumers only look at the original', '', '', 'visited, created', 'a | b: waiting unconfirmed'],
+    ['waits if it shows a trace of consumers', '', 'a', 'acknowledging, created visited', 'a | b: waiting visited'],
+    ['takes nothing from the original if its own consumers acknowledge first', '', '', 'processed, created acknowledging', 'b | a: waiting preexisting'],
+  ],
+  'on storages, which remember consumers, a standby that has the subscription': [
+    ['becomes a mirror when consumers acknowledge on the named cluster', '', 'a', 'storages acknowledging, unproven', 'a | b: mirror'],
+    ['becomes a mirror when consumers acknowledge on the stored cluster', 'a', '', 'storages acknowledging, ', 'a | b: mirror'],
+    ['waits while the consumers of the named cluster are only connected', '', 'a', 'storages visited, ', 'a | b: waiting idle'],
+    ['waits after the consumers of the named cluster have left', '', 'a', 'storages acknowledged, ', 'a | b: waiting idle'],
+    ['waits if it shows a trace of consumers', '', 'a', 'storages acknowledging, visited', 'a | b: waiting visited'],
+    ['waits if another standby shows a trace of consumers', '', 'a', 'storages acknowledging, , visited', 'a | b: waiting contested | c: waiting visited'],
+    ['keeps the backlog of a stopped job if the setting is wrong', '', 'b', 'storages acknowledged, ', 'b | a: stopped used'],
+    ['keeps the backlog of a job without a trace if the setting is wrong', '', 'b', 'storages, ', 'b | a: waiting idle'],
+    ['waits if the named cluster lacks the subscription', '', 'b', 'storages, absent', 'b | a: waiting orphaned'],
+    ['waits while it cannot be read', 'a', '', 'storages acknowledging, unknown', 'a | b: waiting unanswered'],
+    ['waits while the named cluster is silent', '', 'a', 'storages unknown, ', 'a | b: waiting unanswered'],
+    ['stops if both regions consume', '', 'a', 'storages acknowledging, acknowledging', 'a | b: stopped used'],
+  ],
+  'on storages without a setting or a stored role, a standby': [
+    ['is compared with the only cluster whose consumers acknowledge', '', '', 'storages acknowledging, ', 'a | b: waiting uncompared'],
+    ['becomes a mirror if it has the same backlog', '', '', 'storages acknowledging, equal', 'a | b: mirror'],
+    ['becomes a mirror if consumers account for the difference', '', '', 'storages acknowledging, processed', 'a | b: mirror'],
+    ['waits if a switch would ask', '', '', 'storages acknowledging, unproven', 'a | b: waiting unproven'],
+    ['waits until the consumers acknowledge again', '', '', 'storages acknowledged, processed', 'a | b: waiting idle'],
+    ['is not chosen by a connection', '', '', 'storages visited, processed', '? | a: waiting idle | b: waiting idle'],
+    ['stops if both regions consume', '', '', 'storages acknowledging, acknowledged', '? | a: stopped used | b: stopped used'],
+    ['stays stopped while the other region is deployed', '', '', 'storages acknowledging, used', '? | a: stopped used | b: stopped used'],
   ],
   'the stored role': [
     ['holds against the setting', 'a', 'b', ', mirror', 'a | b: mirror'],
@@ -116,7 +134,7 @@ const TABLE: Record<string, readonly Row[]> = {
   'a pattern': [
     ['creates a mirror', '', 'a', 'pattern, absent', 'a | b: mirror'],
     ['keeps a mirror', 'a', 'a', 'pattern, mirror', 'a | b: mirror'],
-    ['takes over no subscription of the standby', '', 'a', 'pattern acknowledging, equal', 'a | b: waiting preexisting'],
+    ['takes over no subscription of the standby', '', 'a', 'storages pattern acknowledging, equal', 'a | b: waiting preexisting'],
     ['takes over none beside a mirror', 'a', '', 'pattern acknowledging, , mirror', 'a | b: waiting preexisting | c: mirror'],
   ],
   'after the stored active cluster has left the topic': [
@@ -132,7 +150,7 @@ describe.each(Object.entries(TABLE))('%s', (_, rows) => {
       stored: stored || undefined,
       setting: setting || undefined,
       isByPattern: clusters.includes('pattern'),
-      clusters: clusters.split(',').map((text, i) => factsOf('abc'.charAt(i), text)),
+      clusters: clusters.split(',').map((text, i) => ({ ...factsOf('abc'.charAt(i), text), remembersConsumers: clusters.includes('storages') })),
     });
     const states = Array.from(
       standbys,
@@ -166,6 +184,15 @@ it('no fact and no setting changes a stored active cluster', () =>
     fc.property(anyFacts, (facts) => {
       fc.pre(facts.stored !== undefined);
       expect(decideRoles(facts).active).toBe(facts.stored);
+    }),
+  ));
+
+it('no fact and no setting makes a mirror of a subscription on Pulsar that isthmus has found without a role', () =>
+  fc.assert(
+    fc.property(anyFacts, (facts) => {
+      const { standbys } = decideRoles(facts);
+      for (const { cluster, presence, role } of facts.clusters)
+        if (presence === 'present' && role === undefined) expect(standbys.get(cluster)?.state).not.toBe('mirror');
     }),
   ));
 
@@ -225,7 +252,8 @@ describe('the report of a standby', () => {
     ['a stop without consumers', USED, {}, undefined],
     ['a standby whose consumers only look', waits('visited'), connected(false, true), undefined],
     ['a former active cluster', { state: 'stopped', reason: 'kept' } as const, {}, 'resync east west'],
-    ['a subscription that a pattern has found', waits('preexisting'), { stored: undefined }, 'resync east west'],
+    ['a subscription that isthmus has not created', waits('preexisting'), { stored: undefined, setting: 'east' }, 'resync east west'],
+    ['such a subscription while the active cluster is a guess', waits('preexisting'), { stored: undefined }, undefined],
     ['the mirror of a cluster that has left', waits('retired'), { stored: 'north' }, 'resync east west'],
     ['consumers that have moved', USED, connected(false, true), 'switch east west'],
     ['a wrong setting', USED, { ...connected(false, true), stored: undefined }, undefined],
