@@ -24,14 +24,17 @@ interface Sending {
   readonly replicateTo?: readonly string[];
 }
 
-function siteOf(broker: Broker) {
+function siteOf(broker: Broker, lacksTopic = false) {
   const { name, disk, controller } = broker;
   furnish(broker, PLAIN);
-  controller.create(TOPIC, 1);
-  const layout = disk.scalables.get(TOPIC) as Scalable;
-  const subscribe = () => void controller.subscribe(TOPIC, layout, APP, 'STREAM');
-  const [segment = ''] = Array.from(layout.segments.values(), (one) => segmentName(TOPIC, one));
-  const topic = () => broker.topic(segment) as Topic;
+  if (!lacksTopic) controller.create(TOPIC, 1);
+  const layout = () => disk.scalables.get(TOPIC) as Scalable;
+  const subscribe = () => void controller.subscribe(TOPIC, layout(), APP, 'STREAM');
+  let segment: string | undefined;
+  const topic = () => {
+    segment ??= Array.from(layout().segments.values(), (one) => segmentName(TOPIC, one))[0];
+    return broker.topic(segment ?? '') as Topic;
+  };
   const subscription = () => topic().subscriptions.get(APP) as Subscription;
   const unacknowledged = () =>
     topic().ledgers.entries.filter((one) => !one.isMarker && one.position > subscription().cursor.markDelete);
@@ -91,6 +94,10 @@ function siteOf(broker: Broker) {
         backlogQuota: { limitSize, limitTime: -1, policy },
       });
     },
+    removeQuota() {
+      const { backlogQuota: _, ...others } = disk.namespaces.get(NAMESPACE) ?? {};
+      disk.namespaces.set(NAMESPACE, others);
+    },
     expireSubscriptions: () =>
       disk.namespaces.set(NAMESPACE, { ...disk.namespaces.get(NAMESPACE), subscriptionExpirationTime: 1 }),
   };
@@ -98,11 +105,11 @@ function siteOf(broker: Broker) {
 export type Site = ReturnType<typeof siteOf>;
 
 /** The standby has the subscription already, unless isthmus is to create it. */
-export function stageOf(brokers: Record<'east' | 'west', Broker>, { isPrepared = true } = {}) {
+export function stageOf(brokers: Record<'east' | 'west', Broker>, { isPrepared = true, lacksTopic = false } = {}) {
   const east = siteOf(brokers.east);
-  const west = siteOf(brokers.west);
+  const west = siteOf(brokers.west, lacksTopic);
   east.subscribe();
-  if (isPrepared) west.subscribe();
+  if (isPrepared && !lacksTopic) west.subscribe();
   const notices: string[] = [];
   let supervisor: ReturnType<typeof createSupervisor> | undefined;
   const command = (source: Site, answer: boolean) => {

@@ -92,20 +92,26 @@ story(
   },
 );
 
-story('a failover to a standby that waits needs a confirmation, and its refusal leaves no trace', {}, async (stage) => {
+story('a failover to a standby that waits needs a confirmation', {}, async (stage) => {
   const { east, west, lose } = stage;
   await east.consume(10);
   await expect(lose(east)).rejects.toThrow('10 messages');
   expect(west.backlog()).toBe(10);
+});
+
+story('the refusal of a failover leaves no trace on a new standby', { isPrepared: false }, async (stage) => {
+  const { east, west, lose } = stage;
+  east.clear();
+  await east.consume(0);
+  await expect(lose(east)).rejects.toThrow('10 messages');
   await stage.restart(ACTIVE);
-  await east.send(1);
-  await east.consume(1);
+  await east.consume(0);
   expect(west.backlog()).toBe(0);
 });
 
 story(
   'the status names an unfinished switch as a cause of its trace, and a resync ends the wait',
-  ACTIVE,
+  { isPrepared: false },
   async (stage) => {
     const { east, west } = stage;
     const lock = await supervisedCluster(west.connect('killed')).subscriptions?.(TOPIC).lock(APP);
@@ -156,9 +162,10 @@ describe.each([{ subscriptions: [] }, {}, ACTIVE])('a planned switch with the se
   );
 });
 
-story('the status names the setting that a standby needs, and the setting lets it follow', {}, async (stage) => {
+story('the status names the setting that a standby needs, and the setting lets it follow', { isPrepared: false }, async (stage) => {
   const { east, west, lines } = stage;
-  await east.consume(10, async () => {
+  east.clear();
+  await east.consume(0, async () => {
     await wait();
     const advice = { remedy: expect.stringContaining('set active to east') };
     expect(lines()).toMatchObject([{ from: 'east', repeats: 0, state: 'waiting', advice }]);

@@ -2,8 +2,10 @@
  * No use of the standby of a scalable topic takes messages from the primary, and a quota takes none from a mirror. The heavy file
  * beside this one has the other stories.
  */
-import { describe, expect } from 'vitest';
-import { wait } from './scalable-stage.js';
+import { describe, expect, it } from 'vitest';
+import { onModels } from './on-model.js';
+import { TOPIC } from './plan/plain.js';
+import { APP, stageOf, wait } from './scalable-stage.js';
 import { ACTIVE, REFUSAL, story } from './scalable-story.js';
 
 describe.each([{}, ACTIVE])('with the settings %j', (settings) => {
@@ -60,6 +62,55 @@ describe.each([{}, ACTIVE])('with the settings %j', (settings) => {
     },
   );
 });
+
+describe('a subscription that the standby has already', () => {
+  story('keeps the backlog of an idle job until a resync', { ...ACTIVE, isPrepared: true }, async (stage) => {
+    const { east, west, problems } = stage;
+    await east.consume(10);
+    const command = ['resync', TOPIC, APP, '--from', 'east', '--to', 'west'];
+    expect([west.backlog(), problems()]).toMatchObject([10, [{ code: 'failoverAtRisk', command }]]);
+    await stage.resync(east, { confirm: async () => true });
+    await east.consume(0);
+    expect([west.backlog(), problems()]).toEqual([0, []]);
+  });
+});
+
+describe('a subscription that the standby lacks', () => {
+  story('is created, and needs no setting to become a mirror', { isPrepared: false }, async (stage) => {
+    const { east, west, problems } = stage;
+    expect(west.backlog()).toBe(10);
+    await stage.restart({});
+    await east.consume(4);
+    expect([west.backlog(), problems()]).toEqual([10, []]);
+    await east.consume(6);
+    expect([west.backlog(), problems()]).toEqual([0, []]);
+  });
+
+  story('is not created while the retained messages would fill a quota that blocks', ACTIVE, async (stage) => {
+    const { west, problems } = stage;
+    west.setQuota(0.9);
+    await wait(30);
+    west.unsubscribe();
+    await wait();
+    expect([west.backlog(), problems()]).toMatchObject([
+      undefined,
+      [{ cause: expect.stringContaining('could fill a backlog quota') }],
+    ]);
+    west.removeQuota();
+    await wait(45);
+    expect(west.backlog()).toBe(10);
+  });
+});
+
+it('the subscription of a topic that isthmus has created becomes a mirror without a command', { timeout: 60_000 }, () =>
+  onModels({ east: {}, west: {} }, async (brokers) => {
+    const stage = stageOf(brokers, { lacksTopic: true });
+    await stage.start({ ...ACTIVE, createTopics: true, copyAttributes: true });
+    await stage.east.send(10);
+    await stage.east.consume(10);
+    expect([stage.west.backlog(), stage.lines(), stage.problems()]).toMatchObject([0, [{ state: 'mirror' }], []]);
+  }),
+);
 
 story('a mirror becomes critical at 80 % of a quota that blocks, and gives up nothing', ACTIVE, async (stage) => {
   const { east, west, lines, problems } = stage;

@@ -85,8 +85,9 @@ function adviceOf(reason: Wait | Stop, situation: StandbySituation): Advice {
   }
   if (reason === 'contested') return { remedy: 'settle that standby first' };
   // Only consumers speak for `from` then. They may be a test, and a resync would take the backlog of the application.
-  const isGuess = reason === 'preexisting' && (situation.stored ?? situation.setting) === undefined;
-  if (reason === 'unproven' || reason === 'unconfirmed' || isGuess)
+  if (reason === 'preexisting' && (situation.stored ?? situation.setting) === undefined)
+    return { remedy: `if the application runs on ${from}, set active to ${from}. If it runs on ${to}, set active to ${to}` };
+  if (reason === 'unproven' || reason === 'unconfirmed')
     return { remedy: `if the application runs on ${from}, set active to ${from}` };
   if (isConnected.from || stored !== from || reason === 'preexisting') return resyncAdvice(situation);
   return whileActiveRests(reason, situation);

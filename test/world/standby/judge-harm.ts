@@ -18,6 +18,8 @@ export class HarmJudge {
     const { world } = this;
     const { broker, topic } = record;
     const { home, former } = world.application(topic);
+    if (record.commands === 0 && !record.mayBeMirror)
+      return world.report('harm: message', `isthmus takes ${payload} of ${topic} from a foreign subscription on ${broker.name}`);
     if ((home !== broker && record.regions === 0) || record.commands > 0) return;
     // The application has got the message. A broker that crashes can lose its acknowledgement.
     if (record.processed.has(payload) && !record.rewound.has(payload)) return;
@@ -57,7 +59,7 @@ function isOrderedMirror({ product }: World, record: SubscriptionRecord): boolea
   const mayBeStandby =
     record.others.some(({ wasDeclaredActive }) => wasDeclaredActive) ||
     [...product.named].some((name) => name !== record.broker.name);
-  return record.wasGivenUp || (mayBeStandby && (record.isCreated || !product.isByPattern));
+  return record.wasGivenUp || (mayBeStandby && record.mayBeMirror);
 }
 
 /**

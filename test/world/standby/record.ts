@@ -81,7 +81,14 @@ export class SubscriptionRecord {
     readonly topic: string,
   ) {
     const { isPrepared, active, isByPattern, hasOldRole } = world.mix;
-    this.isMirror = isPrepared && !isByPattern && !hasOldRole && active === 'a' && broker.name !== 'a';
+    const isOrdered = isPrepared && !isByPattern && !hasOldRole && active === 'a' && broker.name !== 'a';
+    this.isMirror = isOrdered && this.mayBeMirror;
+  }
+
+  /** True if isthmus has created the subscription, a command has named it, or Pulsar syncs it anyway. */
+  get mayBeMirror(): boolean {
+    const { isReplicated = false, isOneWay } = this.world.mix;
+    return this.isCreated || this.wasGivenUp || (isReplicated && !isOneWay);
   }
 
   /** The same subscription on the other clusters. */

@@ -36,7 +36,7 @@ export interface Stage extends Record<'east' | 'west', Site> {
   hideEast(): () => void;
 }
 
-/** With `isByPattern`, the setting is `['*']`. */
+/** With `isByPattern`, the setting is `['*']`, and the standby has the subscription already. */
 export type OnStage = (script: (stage: Stage) => Promise<void>, isByPattern?: boolean) => Promise<void>;
 
 function onPulsar(east: Broker, file: object): Pick<Stage, 'run' | 'hideEast'> {
@@ -78,7 +78,7 @@ const onClassic =
   (script, isByPattern) =>
     classic.onStage({ partitions }, async ({ east, west, run }) => {
       const settings = { subscriptions: [isByPattern ? '*' : 'billing'], active: 'east' };
-      west.subscribe();
+      if (isByPattern) west.subscribe();
       const program = run(settings);
       await script({
         east: classicSite(east),
@@ -99,7 +99,7 @@ const scalableSite = (site: scalable.Site): Site => ({
 const onScalable: OnStage = (script, isByPattern) =>
   onModels({ east: {}, west: {} }, async (brokers) => {
     const settings = { subscriptions: [isByPattern ? '*' : scalable.APP], active: 'east' };
-    const stage = scalable.stageOf(brokers);
+    const stage = scalable.stageOf(brokers, { isPrepared: isByPattern === true });
     await stage.start(settings);
     await script({
       east: scalableSite(stage.east),

@@ -168,8 +168,9 @@ story(
 story(
   'a skipped message is reported although many later entries of another origin hide it',
   { partitions: 0 },
-  async ({ east, west, run }) => {
+  async ({ east, west, run, command }) => {
     west.subscribe();
+    await command(`resync ${TOPIC} billing --from east --to west --yes`);
     east.connect();
     east.publish('skipped', 1);
     await wait(5);
@@ -395,8 +396,9 @@ story(
 );
 
 story('a copy does not count as deleted while the acknowledged entries are read in parts', {}, async (stage) => {
-  const { east, west, run } = stage;
+  const { east, west, run, command } = stage;
   west.subscribe();
+  await command(`resync ${TOPIC} billing --from east --to west --yes`);
   // Each publish time needs its own block of evidence.
   for (let i = 0; i < 3_500; i++) west.publish(`own${i}-`, 1, { publishedAtMs: Date.now() + 60_000 + 2_000 * i });
   await wait(5);

@@ -221,29 +221,22 @@ describe('a drill', () => {
 });
 
 describe('a standby that has the subscription already', () => {
-  story('waits for the consumers of the named cluster, and then gets everything', {}, async ({ east, west, run }) => {
+  story('keeps the backlog of an idle job whose topic was unloaded, until resync is confirmed', {}, async (stage) => {
+    const { east, west, run, command } = stage;
     west.subscribe();
+    await work(west, east, []);
+    west.unload();
     east.publish('m', 4);
-    east.clear();
     const program = run(EAST);
-    await wait(30);
-    expect([west.open, lineOf(program)]).toMatchObject([
-      FOUR,
-      { state: 'waiting', failure: 'syncing waits until consumers acknowledge on east' },
+    await work(east, east, []);
+    await wait(90);
+    expect(west.open).toHaveLength(6);
+    expect(program.status().problems).toMatchObject([
+      { cause: expect.stringContaining('isthmus has not created the subscription on west'), command: RESYNC.split(' ') },
     ]);
-    await work(east);
-    await wait(10);
-    expect([west.open, lineOf(program)?.state]).toEqual([[], 'mirror']);
-  });
-
-  story('becomes a mirror through a job that runs for less than a round', {}, async ({ east, west, run }) => {
-    west.subscribe();
-    east.publish('m', 4);
-    run(EAST);
-    await wait(30);
-    east.consume();
-    await wait(10);
-    expect(west.open).toEqual([]);
+    await command(`${RESYNC} --yes`);
+    await wait(20);
+    expect([west.open, lineOf(program)?.state, codesOf(program)]).toEqual([[], 'mirror', []]);
   });
 
   story('waits after a look, until resync is confirmed', {}, async ({ east, west, run, command }) => {
@@ -261,27 +254,23 @@ describe('a standby that has the subscription already', () => {
     expect([west.open, lineOf(program)?.state]).toEqual([[], 'mirror']);
   });
 
-  for (const [state, drops] of [
-    ['mirror', false],
-    ['waiting', true],
-  ] as const) {
-    story(`without a setting has the state ${state} if a backlog was dropped: ${drops}`, {}, async (stage) => {
-      const { east, west, run } = stage;
-      west.subscribe();
-      east.publish('m', 4);
-      if (drops) east.clear();
-      await work(east, east, []);
-      const program = run();
-      await wait(30);
-      expect([lineOf(program)?.state, west.open.length]).toEqual([state, drops ? 6 : 0]);
-    });
-  }
+  story('takes no backlog from production if no setting names it, and the standby consumes first', {}, async (stage) => {
+    const { east, west, run } = stage;
+    west.subscribe();
+    east.publish('m', 4);
+    const program = run();
+    await work(west, east, []);
+    await wait(90);
+    expect(east.open).toHaveLength(6);
+    expect(lineOf(program)).toMatchObject({ to: 'east', state: 'waiting' });
+    expect(lineOf(program)?.advice).toEqual({ remedy: expect.stringContaining('set active to east') });
+  });
 });
 
 describe('a wrong or old file', () => {
   for (const isUnloaded of [false, true]) {
     story(`takes nothing from a stopped job, whose topic was unloaded: ${isUnloaded}`, {}, async (stage) => {
-      const { east, west, run } = stage;
+      const { east, west, run, command } = stage;
       await work(east);
       east.disconnect();
       east.publish('m', 4);
@@ -294,6 +283,7 @@ describe('a wrong or old file', () => {
       await wrong.stop();
       const corrected = run(EAST);
       await work(east);
+      await command(`${RESYNC} --yes`);
       await wait(30);
       expect(lineOf(corrected)).toMatchObject({ from: 'east', state: 'mirror' });
     });

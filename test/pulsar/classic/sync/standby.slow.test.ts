@@ -143,7 +143,7 @@ describe('the follower', { timeout: 60_000 }, () => {
       east.consume('m0', 'm1');
       const program = run();
       await wait(20);
-      expect(linesOf(program)).toMatchObject([{ failure: SKIPS }]);
+      expect(linesOf(program)).toMatchObject([{ from: 'east', state: 'waiting' }]);
       east.disconnect();
       west.connect();
       await wait(10);
@@ -320,10 +320,11 @@ it(
       const program = start(log);
       const text = () => statusText(program.status());
       const metric = () => /^isthmus_subscription_repeats\{(.*)\} (.*)$/m.exec(program.metrics())?.slice(1);
-      west.subscribe();
+      for (const partition of east.partitions) partition.unsubscribe('billing');
       await wait(20);
       expect([text(), metric()]).toEqual([expect.stringContaining('no subscription is synced yet'), undefined]);
 
+      east.subscribe();
       east.connect();
       east.publish('first', 2);
       east.consume();

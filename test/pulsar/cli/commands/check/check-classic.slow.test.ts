@@ -116,14 +116,23 @@ describe('check of a classic topic', () => {
       /not covered: the subscription billing/,
       /no cluster has the subscription biling. Did you mean billing\?/,
     ],
-    [{ subscriptions: ['billing'] }, 0, /the standby of billing is no mirror/],
-    [{ ...FOLLOWED, active: 'b' }, 0, /does not replicate it from the active cluster b/],
+    [{ subscriptions: ['billing'] }, 0, /billing exists on a and on b, so the subscription of the standby gets no/],
+    [FOLLOWED, 0, /on cluster b: isthmus has not created billing there, so it gets no/],
+    [{ ...FOLLOWED, active: 'b' }, 0, /does not replicate it from the active cluster b/, /on cluster a: isthmus has not created/],
   ])('explains the settings %j', (settings, code, ...texts) =>
     onStage({}, async (stage) => {
       stage.topic('b').subscribe('billing', 'earliest');
       expect(await classic(stage, settings)).toMatchObject(outcome(code, ...texts));
     }),
   );
+
+  it('does not name a mirror that isthmus has created', () =>
+    onStage({}, async (stage) => {
+      stage.topic('a').subscribe('billing', 'earliest');
+      await runFor(stage, { classicTopics: { [TOPIC]: FOLLOWED } });
+      expect(stage.topic('b').subscriptions.has('billing')).toBe(true);
+      expect(await classic(stage)).toMatchObject(outcome(0));
+    }));
 
   it('refuses a cluster with another name than in Pulsar', () =>
     onStage({}, async (stage) => {
@@ -212,11 +221,12 @@ it('check names a standby of a scalable topic until it is declared', () =>
     const settings = (more = {}) => ({
       topics: { [EVENTS]: { convergeLayouts: false, subscriptions: ['billing'], ...more } },
     });
-    expect(await checked(stage, settings())).toMatchObject(outcome(0, /the standby of billing is no mirror/));
-    expect(await checked(stage, settings({ active: 'a' }))).toMatchObject(outcome(0));
+    expect(await checked(stage, settings())).toMatchObject(outcome(0, /billing exists on a and on b/));
     // The setting alone stores no role.
     await runFor(stage, settings({ active: 'a' }));
-    expect(await checked(stage, settings())).toMatchObject(outcome(0, /the standby of billing is no mirror/));
+    const named = await checked(stage, settings({ active: 'a' }));
+    expect(named).toMatchObject(outcome(0, /on cluster b: isthmus has not created billing there/));
+    expect(named.said.join()).toContain(`isthmus resync ${EVENTS} billing --from a --to b`);
     expect(await stage.call(`resync ${EVENTS} billing --from a --to b --yes`, settings())).toMatchObject({ code: 0 });
     expect(await checked(stage, settings())).toMatchObject(outcome(0));
   }));
