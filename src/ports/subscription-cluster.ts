@@ -86,6 +86,8 @@ export interface FailoverRecord {
   readonly atMs: number;
   /** An upper bound on the messages that were acknowledged at that time, and would come again. Absent if unknown. */
   readonly repeats?: number;
+  /** The entries of the consumers' backlog that a failover may skip, as after a rewind. Absent if there is no sign of any. */
+  readonly lacking?: number;
   /** The positions that a failover may acknowledge. Store it unchanged. Without it, a failover acknowledges nothing. */
   readonly evidence?: unknown;
 }

@@ -162,21 +162,25 @@ describe.each([{ subscriptions: [] }, {}, ACTIVE])('a planned switch with the se
   );
 });
 
-story('the status names the setting that a standby needs, and the setting lets it follow', { isPrepared: false }, async (stage) => {
-  const { east, west, lines } = stage;
-  east.clear();
-  await east.consume(0, async () => {
-    await wait();
-    const advice = { remedy: expect.stringContaining('set active to east') };
-    expect(lines()).toMatchObject([{ from: 'east', repeats: 0, state: 'waiting', advice }]);
-  });
-  expect(west.backlog()).toBe(10);
-  await stage.restart(ACTIVE);
-  await east.send(1);
-  await east.consume(1);
-  expect(west.backlog()).toBe(0);
-  expect(lines()).toMatchObject([{ from: 'east', state: 'mirror', failure: undefined }]);
-});
+story(
+  'the status names the setting that a standby needs, and the setting lets it follow',
+  { isPrepared: false },
+  async (stage) => {
+    const { east, west, lines } = stage;
+    east.clear();
+    await east.consume(0, async () => {
+      await wait();
+      const advice = { remedy: expect.stringContaining('set active to east') };
+      expect(lines()).toMatchObject([{ from: 'east', repeats: 0, state: 'waiting', advice }]);
+    });
+    expect(west.backlog()).toBe(10);
+    await stage.restart(ACTIVE);
+    await east.send(1);
+    await east.consume(1);
+    expect(west.backlog()).toBe(0);
+    expect(lines()).toMatchObject([{ from: 'east', state: 'mirror', failure: undefined }]);
+  },
+);
 
 story('a look changes no role, and a mirror gets a cleared backlog', ACTIVE, async ({ east, west, lines }) => {
   await east.consume(1);

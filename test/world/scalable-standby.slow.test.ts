@@ -112,6 +112,38 @@ it('the subscription of a topic that isthmus has created becomes a mirror withou
   }),
 );
 
+describe('after a rewind of the active subscription', () => {
+  const SKIP = /may skip about 10 entries on west .* Nothing was changed/;
+
+  story('a switch refuses, and a failover asks, also if the consumers have stopped', ACTIVE, async (stage) => {
+    const { east, west, lose, switchFrom } = stage;
+    await east.consume(10);
+    await wait();
+    east.rewind();
+    await wait(45);
+    await expect(switchFrom(east)).rejects.toThrow('10 messages that app');
+    await expect(lose(east)).rejects.toThrow(SKIP);
+    await lose(east, true);
+    west.rewind();
+    expect(west.backlog()).toBe(10);
+  });
+
+  story('messages that only the standby has hide it neither from a failover nor from resync', ACTIVE, async (stage) => {
+    const { east, west, lose } = stage;
+    await east.consume(10, async () => {
+      await wait(45);
+      await west.send(20, { replicateTo: ['west'] });
+      east.rewind();
+      await wait(15);
+      await expect(lose(east)).rejects.toThrow(SKIP);
+      await stage.resync(east);
+      await wait(45);
+    });
+    await lose(east);
+    expect(west.backlog()).toBe(30);
+  });
+});
+
 story('a mirror becomes critical at 80 % of a quota that blocks, and gives up nothing', ACTIVE, async (stage) => {
   const { east, west, lines, problems } = stage;
   const codesAt = async (share: number, policy?: string) => {

@@ -34,6 +34,12 @@ export class BacklogBalance {
   private standby: number | undefined;
   private synced: number | undefined;
   private dropped = 0;
+  private readings: readonly [number, number] = [0, 0];
+
+  /** By how many entries the backlog of the standby was too small in both of the last two readings. */
+  get lacking(): number {
+    return Math.min(...this.readings);
+  }
 
   /** Notes the entries that isthmus has acknowledged on the standby. Infinite if their number is not known. */
   noteSynced(entries: number): void {
@@ -51,6 +57,7 @@ export class BacklogBalance {
     const explained = this.synced === undefined ? 0 : this.synced + MARKERS_OF_SEGMENT * standby.size;
     const fall = Math.max(0, (this.standby ?? there) - there - explained);
     this.dropped = Math.min(lacking, this.dropped + fall);
+    this.readings = [this.readings[1], lacking];
     this.standby = there;
     this.synced = undefined;
     return { missed, skipped: lacking === 0 || this.dropped > 0 ? lacking : undefined };

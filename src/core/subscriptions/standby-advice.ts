@@ -86,7 +86,9 @@ function adviceOf(reason: Wait | Stop, situation: StandbySituation): Advice {
   if (reason === 'contested') return { remedy: 'settle that standby first' };
   // Only consumers speak for `from` then. They may be a test, and a resync would take the backlog of the application.
   if (reason === 'preexisting' && (situation.stored ?? situation.setting) === undefined)
-    return { remedy: `if the application runs on ${from}, set active to ${from}. If it runs on ${to}, set active to ${to}` };
+    return {
+      remedy: `if the application runs on ${from}, set active to ${from}. If it runs on ${to}, set active to ${to}`,
+    };
   if (reason === 'unproven' || reason === 'unconfirmed')
     return { remedy: `if the application runs on ${from}, set active to ${from}` };
   if (isConnected.from || stored !== from || reason === 'preexisting') return resyncAdvice(situation);

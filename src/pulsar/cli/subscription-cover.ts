@@ -3,6 +3,7 @@
 import { retryTopicText, type Uncovered, uncoveredText } from '../../core/health/index.js';
 import {
   classicSettingsFor,
+  coverOf,
   hasSubscriptionPattern,
   isSelectable,
   listedSubscriptions,
@@ -13,6 +14,7 @@ import {
   subscriptionsFor,
   unlistedSubscriptions,
 } from '../../core/selection/index.js';
+import { CLUSTER_ROLES } from '../../core/subscriptions/index.js';
 import { messageOf } from '../../modules/errors.js';
 import { ConcurrencyLimit, getOrCreate, orUndefined } from '../../platform/index.js';
 import { unknownToActive } from '../../runtime/index.js';
@@ -21,6 +23,7 @@ import { applicationSubscriptions } from '../adapter/cluster/index.js';
 import { pulsarSubscriptions } from '../adapter/index.js';
 import { type ClassicSubscription, isSynced } from '../classic/decide/index.js';
 import { type ClassicMove, isByPattern, isDeclared, whyUnrelated } from './classic-subscriptions.js';
+import type { Cluster } from './cluster.js';
 import type { Closing } from './jobs.js';
 
 export interface Cover {
@@ -31,6 +34,8 @@ export interface Cover {
   readonly unlisted: readonly string[];
   /** Why `unlisted` is not known. */
   readonly failure?: string;
+  /** True if the cluster that is asked lacks the topic. */
+  readonly lacksTopic?: boolean;
 }
 
 const AT_ONCE = 8;
@@ -47,15 +52,17 @@ export async function classicCover(move: ClassicMove, topic: string): Promise<Co
   const named = subscription === undefined ? listedSubscriptions(entries) : [subscription];
   const takesAll = move.call['dry-run'] && command === 'switch' && subscription === undefined && !entries?.length;
   const cluster = askedOf(move);
-  let all: ReadonlyMap<string, ClassicSubscription>;
+  let all: ReadonlyMap<string, ClassicSubscription> | undefined;
   try {
-    // Statistics would load a topic without subscriptions, and the broker would then delete it.
-    const hasCursors = await cluster.classicTopics.storedCursors(topic);
-    all = (hasCursors && (await cluster.followedTopic(topic).subscriptions())) || new Map();
+    all = await classicSubscriptions(cluster, topic);
   } catch (error) {
     if (takesAll || (subscription === undefined && hasSubscriptionPattern(entries))) throw error;
     // With names, each switch tries again and reports its own failure.
     return { ...cover, names: named.toSorted(), ...(subscription === undefined && { failure: messageOf(error) }) };
+  }
+  if (all === undefined) {
+    const names = named.filter((name) => lost !== undefined || isDeclared(move, topic, name));
+    return { ...cover, names: names.toSorted(), lacksTopic: true };
   }
   const found = [...all.keys()].filter((name) => isSelectable(name, move.config.subscriptionPrefix));
   if (takesAll) return { ...cover, names: found.toSorted() };
@@ -66,6 +73,40 @@ export async function classicCover(move: ClassicMove, topic: string): Promise<Co
   // Only the lost cluster knows whether it had them. The stored role says so, and plants nothing there.
   const own = lost === undefined ? await ownOfClassicStandby(move, topic, inDoubt) : [];
   return without(own, { ...cover, names, unlisted: unlistedSubscriptions(entries, found) });
+}
+
+/** Undefined if the cluster lacks the topic. */
+async function classicSubscriptions(cluster: Cluster, topic: string) {
+  // Statistics would load a topic without subscriptions, and the broker would then delete it.
+  const cursors = await cluster.classicTopics.storedCursors(topic);
+  if (cursors === undefined) return undefined;
+  return cursors === 0 ? new Map<string, ClassicSubscription>() : cluster.followedTopic(topic).subscriptions();
+}
+
+/** The mirrors that the destination has for a topic which the source has lost, and that no job reports. */
+export async function strandedMirrors(
+  move: ClassicMove,
+  { topic, isClassic, names }: Cover,
+): Promise<readonly string[]> {
+  const { call, config, source, destination } = move;
+  const isWanted = (name: string) =>
+    call.subscription === undefined
+      ? coverOf(subscriptionsFor(config, topic, isClassic), name) === 'listed'
+      : name === call.subscription;
+  const mirrors = await (isClassic ? classicMirrors : scalableMirrors)(destination, topic, source.name);
+  return mirrors.filter((name) => isWanted(name) && !names.includes(name)).sort();
+}
+
+async function classicMirrors(standby: Cluster, topic: string, active: string): Promise<readonly string[]> {
+  const isStandby = (one: ClassicSubscription) => [...one.values()].some(({ role }) => role?.active === active);
+  return [...((await classicSubscriptions(standby, topic)) ?? [])].flatMap(([name, one]) =>
+    isStandby(one) ? name : [],
+  );
+}
+
+async function scalableMirrors({ state }: Cluster, topic: string, active: string): Promise<readonly string[]> {
+  const stored = [...(await state.loadRoles(topic))];
+  return stored.flatMap(([name, roles]) => (CLUSTER_ROLES.parse(roles).active === active ? name : []));
 }
 
 const hasSyncedRole = (one: ClassicSubscription | undefined) =>
@@ -110,9 +151,9 @@ export async function scalableCover(move: ClassicMove, topic: string, isManyTopi
   if (subscription !== undefined) {
     // After another failure, the switch itself tries again and reports it.
     const isMissing = listed.type === 'ok' ? !listed.value.has(subscription) : listed.type === 'notFound';
-    return { ...cover, names: isMissing ? [] : [subscription] };
+    return { ...cover, names: isMissing ? [] : [subscription], lacksTopic: listed.type === 'notFound' };
   }
-  if (listed.type === 'notFound') return { ...cover, names: named };
+  if (listed.type === 'notFound') return { ...cover, names: named, lacksTopic: true };
   try {
     if (listed.type !== 'ok') throw new Error(listed.reason);
     const found = await applicationSubscriptions(admin, topic, move.config.subscriptionPrefix, listed.value, named);

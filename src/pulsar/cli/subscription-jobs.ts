@@ -1,5 +1,6 @@
 /** Finds the subscriptions that a call of `switch` or `resync` names, and makes a job for each. */
 
+import { subscriptionsFor } from '../../core/selection/index.js';
 import { messageOf } from '../../modules/errors.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
 import { directionsTo, topicsOn } from '../adapter/cluster/index.js';
@@ -8,7 +9,7 @@ import { type ClassicMove, classicTargets, wrongNames } from './classic-subscrip
 import type { Cluster } from './cluster.js';
 import type { Invocation } from './invocation.js';
 import type { Job, Report } from './jobs.js';
-import { type Cover, classicCover, scalableCover } from './subscription-cover.js';
+import { type Cover, classicCover, scalableCover, strandedMirrors } from './subscription-cover.js';
 import { namedAmong, namesPattern, otherTopics } from './targets.js';
 
 export interface Move extends ClassicMove {
@@ -57,6 +58,9 @@ export async function findJobs(
     try {
       const cover = await limit.run(() => list(move, topic, isManyTopics));
       covers.push(cover);
+      const stranded =
+        cover.lacksTopic && lost === undefined ? await limit.run(() => strandedMirrors(move, cover)) : [];
+      if (stranded.length > 0) leftOut.push(strandedText(move, topic, stranded));
       return cover.names.map((one) => ({ topic, subscription: one, run: (report) => run(move, topic, one, report) }));
     } catch (error) {
       leftOut.push(`the subscriptions of ${topic} cannot be listed: ${messageOf(error)}`);
@@ -69,7 +73,7 @@ export async function findJobs(
     unit: 'subscription',
     isPattern: move.isMany,
     atOnce: AT_ONCE,
-    leftOut: found.length + leftOut.length === 0 ? [whyNone(move, topics, known)] : leftOut,
+    leftOut: found.length + leftOut.length === 0 ? [whyNone(move, covers, known)] : leftOut,
   } as const;
   return { batch, move, covers, isAllClassic: topics.every((topic) => classic.has(topic)), reaching };
 }
@@ -119,12 +123,29 @@ async function reaches({ invocation: { call, print }, source, destination }: Mov
   return answer.type !== 'unavailable';
 }
 
-function whyNone({ invocation, source, destination }: Move, topics: readonly string[], known: readonly string[]) {
-  const { topic = '', subscription, all } = invocation.call;
+/** A cluster that is removed from a namespace deletes its topics. */
+function strandedText({ call, source, destination }: Move, topic: string, mirrors: readonly string[]): string {
+  const what = `${source.name} no longer has the topic ${topic}, but is still the active cluster of ${mirrors.join(', ')}`;
+  const named = call.subscription === undefined ? [topic] : [topic, call.subscription];
+  const failover = call.suggest(['switch', ...named, '--lost', source.name, '--to', destination.name], false);
+  return `${what}. To let the consumers continue on ${destination.name}, fail over: ${failover}`;
+}
+
+function whyNone(
+  { invocation, config, source, destination }: Move,
+  covers: readonly Cover[],
+  known: readonly string[],
+) {
+  const { topic = '', subscription, all, lost } = invocation.call;
   const which = all ? 'topic' : `topic that matches ${topic}`;
-  if (topics.length === 0) {
+  if (covers.length === 0) {
     return `no ${which} is replicated between ${source.name} and ${destination.name}${all ? '' : otherTopics(topic, known)}`;
   }
+  const asked = lost === undefined ? source.name : destination.name;
+  if (covers.every(({ lacksTopic }) => lacksTopic))
+    return `${asked} has no ${all ? 'topic of the configuration' : which}`;
   if (subscription !== undefined) return `no ${which} has the subscription ${subscription}`;
+  if (covers.some((one) => subscriptionsFor(config, one.topic, one.isClassic)?.length))
+    return `${asked} has none of the subscriptions that the configuration lists for ${all ? 'its topics' : topic}`;
   return `the configuration lists no subscriptions for ${all ? 'any topic' : topic}. List them there, or name one`;
 }

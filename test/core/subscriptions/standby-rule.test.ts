@@ -150,7 +150,9 @@ describe.each(Object.entries(TABLE))('%s', (_, rows) => {
       stored: stored || undefined,
       setting: setting || undefined,
       isByPattern: clusters.includes('pattern'),
-      clusters: clusters.split(',').map((text, i) => ({ ...factsOf('abc'.charAt(i), text), remembersConsumers: clusters.includes('storages') })),
+      clusters: clusters
+        .split(',')
+        .map((text, i) => ({ ...factsOf('abc'.charAt(i), text), remembersConsumers: clusters.includes('storages') })),
     });
     const states = Array.from(
       standbys,
@@ -252,7 +254,12 @@ describe('the report of a standby', () => {
     ['a stop without consumers', USED, {}, undefined],
     ['a standby whose consumers only look', waits('visited'), connected(false, true), undefined],
     ['a former active cluster', { state: 'stopped', reason: 'kept' } as const, {}, 'resync east west'],
-    ['a subscription that isthmus has not created', waits('preexisting'), { stored: undefined, setting: 'east' }, 'resync east west'],
+    [
+      'a subscription that isthmus has not created',
+      waits('preexisting'),
+      { stored: undefined, setting: 'east' },
+      'resync east west',
+    ],
     ['such a subscription while the active cluster is a guess', waits('preexisting'), { stored: undefined }, undefined],
     ['the mirror of a cluster that has left', waits('retired'), { stored: 'north' }, 'resync east west'],
     ['consumers that have moved', USED, connected(false, true), 'switch east west'],

@@ -20,6 +20,16 @@ it('a small backlog proves only a snapshot that was taken after the cumulative c
   expect(tracker.standby).toBe(standby);
 });
 
+it('a backlog beyond the entries since the proven snapshot shows a rewind', () => {
+  const tracker = new StandbyTracker();
+  const rewoundAt = (backlog: number) => {
+    tracker.observe(LAYOUT, tallies(8), new Map([[0, { backlog }]]));
+    return tracker.rewound(tallies(8));
+  };
+  tracker.add({ before: tallies(5), standby, snapshot: tallies(5) });
+  expect([8, 0, 3, 7].map(rewoundAt)).toEqual([0, 0, 0, 4]);
+});
+
 it('an empty backlog proves nothing if a segment was pruned, and a new one lacks the subscription', () => {
   const tracker = new StandbyTracker();
   const active = [{ segmentId: 0 }, { segmentId: 2 }];

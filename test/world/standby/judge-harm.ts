@@ -19,7 +19,10 @@ export class HarmJudge {
     const { broker, topic } = record;
     const { home, former } = world.application(topic);
     if (record.commands === 0 && !record.mayBeMirror)
-      return world.report('harm: message', `isthmus takes ${payload} of ${topic} from a foreign subscription on ${broker.name}`);
+      return world.report(
+        'harm: message',
+        `isthmus takes ${payload} of ${topic} from a foreign subscription on ${broker.name}`,
+      );
     if ((home !== broker && record.regions === 0) || record.commands > 0) return;
     // The application has got the message. A broker that crashes can lose its acknowledgement.
     if (record.processed.has(payload) && !record.rewound.has(payload)) return;

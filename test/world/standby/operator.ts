@@ -223,9 +223,11 @@ export class Operator extends Commands<World> {
     // The command makes its source a mirror before it ends.
     const isMeant = flags.subscription === undefined;
     if (isMeant) from.commands++;
+    for (const one of [from, to]) one.switches++;
     this.run('switch', work, (result, error) => {
       const hasWritten = world.writers.has(name);
       if (isMeant) from.commands--;
+      for (const one of hasWritten ? [to] : [from, to]) one.switches--;
       if (confirms && wasAsked) asked.commands--;
       if (hasWritten) {
         if (isMeant || world.application(topic).home !== from.broker) from.giveUp();

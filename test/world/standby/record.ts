@@ -63,6 +63,8 @@ export class SubscriptionRecord {
   isMirror = false;
   /** The running commands that may acknowledge here whatever its consumers have done. */
   commands = 0;
+  /** The running switches that name it, and those that have moved the consumers away from it. */
+  switches = 0;
   /** The consumers of people that are connected, and among them those of a second region. */
   visitors = 0;
   regions = 0;
@@ -88,7 +90,7 @@ export class SubscriptionRecord {
   /** True if isthmus has created the subscription, a command has named it, or Pulsar syncs it anyway. */
   get mayBeMirror(): boolean {
     const { isReplicated = false, isOneWay } = this.world.mix;
-    return this.isCreated || this.wasGivenUp || (isReplicated && !isOneWay);
+    return this.isCreated || this.wasGivenUp || this.switches > 0 || (isReplicated && !isOneWay);
   }
 
   /** The same subscription on the other clusters. */

@@ -134,6 +134,23 @@ export class StandbyTracker {
     return repeats;
   }
 
+  /**
+   * The entries of the proven snapshot that were unacknowledged again at the last observation, because the subscription was rewound.
+   * A lower bound, which no backlog of the standby can hide. `counted` must include all entries that existed at that observation.
+   */
+  rewound(counted: SegmentTallies): number {
+    const { proven } = this;
+    if (proven === undefined) return 0;
+    let entries = 0;
+    for (const [segmentId, { backlog }] of this.observed) {
+      const [before, now] = [proven.snapshot.get(segmentId), counted.get(segmentId)];
+      if (before === undefined || now === undefined) continue;
+      const appended = now.entries + now.hidden - (before.entries + before.hidden);
+      entries += Math.max(0, backlog - appended);
+    }
+    return entries;
+  }
+
   private proves(segmentId: number, segment: ObservedSegment, candidate: Numbered, counted: SegmentTallies): boolean {
     const { backlog, acknowledgedUpTo } = segment;
     const { entries, last } = candidate.snapshot.get(segmentId) ?? NOTHING;

@@ -67,6 +67,8 @@ export interface SubscriptionRecord {
   readonly ends?: ReadonlyMap<number, SourcePosition>;
   /** Number of already acknowledged messages that a failover to this cluster would redeliver. Absent if unknown. */
   readonly repeats?: number;
+  /** See `FailoverRecord`. */
+  readonly lacking?: number;
   /** The evidence that the positions are safe to acknowledge, as plain JSON with its own version. */
   readonly evidence?: unknown;
 }
@@ -244,6 +246,7 @@ export const { format: formatSubscription, parse: parseSubscription } = stored<S
   atMs: integer,
   ends: optional(bySegment(position)),
   repeats: optional(integer),
+  lacking: optional(integer),
   evidence: plain((json) => json),
 });
 

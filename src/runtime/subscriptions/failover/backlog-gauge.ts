@@ -52,6 +52,11 @@ export class BacklogGauge {
     return last !== undefined && this.options.clock.now() - last.atMs <= CURRENT_MS ? last.effect : {};
   }
 
+  /** See `BacklogBalance.lacking`. */
+  get lacking(): number {
+    return this.balance.lacking;
+  }
+
   get surplus(): number | undefined {
     return this.kept.isLasting ? this.kept.messages : undefined;
   }

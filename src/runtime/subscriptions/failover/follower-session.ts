@@ -87,7 +87,7 @@ export class FollowerSession {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    if (!(await this.hasConsumers()) || !(await this.isWriter())) {
+    if (!(await this.isNeeded()) || !(await this.isWriter())) {
       for (const step of STEPS) if (step !== 'consumers') this.reportAll(step, undefined);
       return;
     }
@@ -108,12 +108,13 @@ export class FollowerSession {
     }
   }
 
-  private async hasConsumers(): Promise<boolean> {
+  /** A subscription can be rewound while its consumers are stopped, and the record must show that too. */
+  private async isNeeded(): Promise<boolean> {
     let consumers = 0;
     await this.forEach('consumers', async ({ name }) => {
       consumers += await this.from.consumers(name);
     });
-    return consumers > 0;
+    return consumers > 0 || this.followed.some(({ watch }) => watch.gauge.lacking > 0);
   }
 
   private async isWriter(): Promise<boolean> {
@@ -124,7 +125,7 @@ export class FollowerSession {
     const { clock } = this.options;
     for (let usedAtMs = clock.now(); clock.now() - usedAtMs < IDLE_MS && (await this.isWriter()); ) {
       await clock.sleep(CONSUMERS_POLL_MS, signal);
-      if (await this.hasConsumers()) usedAtMs = clock.now();
+      if (await this.isNeeded()) usedAtMs = clock.now();
     }
   }
 
@@ -233,8 +234,10 @@ export class FollowerSession {
     const evidence = standby === undefined ? stored?.evidence : formatStandbyPosition(standby);
     const bound = tracker.repeats(this.counter.tallies);
     const repeats = bound === undefined ? undefined : bound + unproven;
+    const lacking = Math.max(tracker.rewound(this.counter.tallies), watch.gauge.lacking);
     await this.store.write(name, {
       atMs,
+      ...(lacking > 0 && { lacking }),
       ...(repeats === undefined ? {} : { repeats }),
       ...(evidence === undefined ? {} : { evidence }),
     });

@@ -76,12 +76,15 @@ export async function resyncSubscription(options: ResyncOptions): Promise<Resync
 
 /**
  * A rewind brings back all that a retention has kept, which could fill a quota before a follower advances the mirror. So the prepared
- * position is applied, unless it leaves less than the active cluster's backlog. The consumers may then have sought backwards since.
+ * position is applied, unless the record shows a rewind, or it leaves less than the active cluster's backlog. The consumers may then
+ * have sought backwards since.
  */
 async function rewind({ subscription, from, to }: ResyncOptions, signal: AbortSignal): Promise<void> {
   const records = to.failoversFrom(from.cluster);
-  const standby = parseStandbyPosition((await records.load()).get(subscription)?.evidence);
+  const record = (await records.load()).get(subscription);
+  const standby = parseStandbyPosition(record?.evidence);
   await to.roles?.rewind(subscription);
+  if (record?.lacking !== undefined) return records.write(subscription, undefined);
   const advance = { subscription, source: from.cluster, to, standby, signal };
   const needed = totalOf(await backlogsOn(from, subscription));
   const { acknowledged } = await advanceStandby({ ...advance, isDryRun: true });

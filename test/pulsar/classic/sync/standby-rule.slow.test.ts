@@ -232,7 +232,10 @@ describe('a standby that has the subscription already', () => {
     await wait(90);
     expect(west.open).toHaveLength(6);
     expect(program.status().problems).toMatchObject([
-      { cause: expect.stringContaining('isthmus has not created the subscription on west'), command: RESYNC.split(' ') },
+      {
+        cause: expect.stringContaining('isthmus has not created the subscription on west'),
+        command: RESYNC.split(' '),
+      },
     ]);
     await command(`${RESYNC} --yes`);
     await wait(20);
@@ -254,16 +257,48 @@ describe('a standby that has the subscription already', () => {
     expect([west.open, lineOf(program)?.state]).toEqual([[], 'mirror']);
   });
 
-  story('takes no backlog from production if no setting names it, and the standby consumes first', {}, async (stage) => {
-    const { east, west, run } = stage;
-    west.subscribe();
-    east.publish('m', 4);
-    const program = run();
-    await work(west, east, []);
-    await wait(90);
-    expect(east.open).toHaveLength(6);
-    expect(lineOf(program)).toMatchObject({ to: 'east', state: 'waiting' });
-    expect(lineOf(program)?.advice).toEqual({ remedy: expect.stringContaining('set active to east') });
+  story(
+    'takes no backlog from production if no setting names it, and the standby consumes first',
+    {},
+    async (stage) => {
+      const { east, west, run } = stage;
+      west.subscribe();
+      east.publish('m', 4);
+      const program = run();
+      await work(west, east, []);
+      await wait(90);
+      expect(east.open).toHaveLength(6);
+      expect(lineOf(program)).toMatchObject({ to: 'east', state: 'waiting' });
+      expect(lineOf(program)?.advice).toEqual({ remedy: expect.stringContaining('set active to east') });
+    },
+  );
+});
+
+describe('a planned switch of all topics', () => {
+  const ALL = '--all --from east --to west';
+
+  story(
+    'names a source that has deleted its topic, and the failover that keeps the backlog',
+    { partitions: 0 },
+    async (stage) => {
+      const { east, west, command } = stage;
+      await (await inSync(stage)).stop();
+      east.broker.deleteTopic(TOPIC);
+      const cause = `east no longer has the topic ${TOPIC}, but is still the active cluster of billing`;
+      const { code, said } = await command(ALL, 'east');
+      expect([code, said]).toEqual([1, [expect.stringContaining(cause)]]);
+      const advised = said[0]?.split('isthmus switch ')[1] ?? '';
+      expect(await command(advised, 'east')).toMatchObject({ code: 0 });
+      expect(west.open).toEqual(FOUR);
+    },
+  );
+
+  story('names a source that lacks the listed subscriptions', {}, async ({ east, command }) => {
+    for (const partition of east.partitions) partition.unsubscribe('billing');
+    expect(await command(ALL, 'east')).toEqual({
+      code: 1,
+      said: ['east has none of the subscriptions that the configuration lists for its topics'],
+    });
   });
 });
 

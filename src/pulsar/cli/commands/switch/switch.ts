@@ -196,6 +196,9 @@ export async function replaceLost(options: LostOptions): Promise<Facts> {
     log(`${change}. It has consumers on ${to} already, and they keep their position`);
     return { from: lost, to };
   }
+  const { lacking } =
+    (await withAttempts(() => port.failoversFrom(lost).load(), patience, onWaiting)).get(subscription) ?? {};
+  if (lacking !== undefined) await confirmSkip(options, lacking);
   const doubt = doubtOf(options, lost);
   const result = await failOverSubscription({
     ...loss,
@@ -220,6 +223,16 @@ export async function replaceLost(options: LostOptions): Promise<Facts> {
     `up to ${plural(result.repeats, 'message')} will be redelivered, and so will those that were acknowledged on ${lost} after that time`,
   );
   return { from: lost, to, ...result };
+}
+
+/** A failover does not rewind the standby, and the lost cluster can no longer show which messages its consumers still needed. */
+async function confirmSkip({ topic, subscription, lost, to, isDryRun, log, confirm }: LostOptions, entries: number) {
+  const amount = `about ${entries} ${entries === 1 ? 'entry' : 'entries'}`;
+  const skip = `${subscription} of ${topic} may skip ${amount} on ${to.name} that its backlog on ${lost} had, as after a rewind there`;
+  const remedy = `To get them, seek the subscription back on ${to.name} after this command, and before the consumers start`;
+  if (isDryRun) return log(`a failover would ask first: ${skip}`);
+  if (await confirm?.(`${skip}. ${remedy}. Continue?`)) return log(`${skip}. ${remedy}`);
+  throw new Error(`${skip}. Nothing was changed. To continue, add --yes. ${remedy}`);
 }
 
 function portOf({ name: cluster, client, admin, state }: TopicCluster, { topic, subscriptionPrefix }: CommandOptions) {

@@ -118,7 +118,12 @@ describe('check of a classic topic', () => {
     ],
     [{ subscriptions: ['billing'] }, 0, /billing exists on a and on b, so the subscription of the standby gets no/],
     [FOLLOWED, 0, /on cluster b: isthmus has not created billing there, so it gets no/],
-    [{ ...FOLLOWED, active: 'b' }, 0, /does not replicate it from the active cluster b/, /on cluster a: isthmus has not created/],
+    [
+      { ...FOLLOWED, active: 'b' },
+      0,
+      /does not replicate it from the active cluster b/,
+      /on cluster a: isthmus has not created/,
+    ],
   ])('explains the settings %j', (settings, code, ...texts) =>
     onStage({}, async (stage) => {
       stage.topic('b').subscribe('billing', 'earliest');
