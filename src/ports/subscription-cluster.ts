@@ -88,6 +88,8 @@ export interface FailoverRecord {
   readonly repeats?: number;
   /** The entries of the consumers' backlog that a failover may skip, as after a rewind. Absent if there is no sign of any. */
   readonly lacking?: number;
+  /** True if the backlog of the consumers has entries that `evidence` shows as acknowledged. */
+  readonly isRewound?: boolean;
   /** The positions that a failover may acknowledge. Store it unchanged. Without it, a failover acknowledges nothing. */
   readonly evidence?: unknown;
 }

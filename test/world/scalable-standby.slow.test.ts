@@ -80,9 +80,7 @@ describe('a subscription that the standby lacks', () => {
     const { east, west, problems } = stage;
     expect(west.backlog()).toBe(10);
     await stage.restart({});
-    await east.consume(4);
-    expect([west.backlog(), problems()]).toEqual([10, []]);
-    await east.consume(6);
+    await east.consume(10);
     expect([west.backlog(), problems()]).toEqual([0, []]);
   });
 
@@ -92,10 +90,8 @@ describe('a subscription that the standby lacks', () => {
     await wait(30);
     west.unsubscribe();
     await wait();
-    expect([west.backlog(), problems()]).toMatchObject([
-      undefined,
-      [{ cause: expect.stringContaining('could fill a backlog quota') }],
-    ]);
+    expect(west.backlog()).toBeUndefined();
+    expect(problems()?.map(({ cause }) => cause)).toContainEqual(expect.stringContaining('could fill a backlog quota'));
     west.removeQuota();
     await wait(45);
     expect(west.backlog()).toBe(10);

@@ -109,6 +109,14 @@ export async function untilCopied(replicator: ReplicatorProcess, entries = 20): 
   });
 }
 
+/** Waits until isthmus has created the subscriptions that the standbys lack, so that the topic has this many mirrors. */
+export async function untilMirrors(replicator: ReplicatorProcess, count: number): Promise<void> {
+  await replicator.until(`${count} mirrors are created`, ({ topics }) => {
+    const lines = topics.flatMap(({ subscriptions }) => subscriptions);
+    return lines.filter(({ state }) => state === 'mirror').length >= count;
+  });
+}
+
 export const BOTH = [
   ['a', 'b'],
   ['b', 'a'],

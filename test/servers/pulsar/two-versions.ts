@@ -72,7 +72,9 @@ const [PROCESSED, OPEN] = [200, 100];
 export async function expectSharedFailover(stage: Stage, installed: { near: string; far: string }): Promise<void> {
   const { a, b } = stage;
   const topic = await stage.topic('versions-failover', 2);
-  for (const { admin } of [a, b]) expectOk(await admin.putSubscription(topic, BILLING, 'STREAM'));
+  // The last release needs the subscription on the standby, and today's program creates it there.
+  const prepared = installed.near === installedIn() ? [a] : [a, b];
+  for (const { admin } of prepared) expectOk(await admin.putSubscription(topic, BILLING, 'STREAM'));
   const start = async (name: 'near' | 'far', nearCluster: string) => {
     const more = {
       nearCluster,

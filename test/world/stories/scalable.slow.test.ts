@@ -11,8 +11,8 @@ const ALL = { subscriptions: ['*'], active: 'east' };
 const run = (line: string, settings = NAMED) => runCommand(line, { topics: { [TOPIC]: settings } });
 const isStatistics = (path: string) => path.endsWith(`${TOPIC}/stats`);
 
-function story(title: string, script: (stage: ReturnType<typeof stageOf>) => Promise<void>) {
-  it(title, () => onModels({ east: {}, west: {} }, (brokers) => script(stageOf(brokers))), 120_000);
+function story(title: string, script: (stage: ReturnType<typeof stageOf>) => Promise<void>, isPrepared = false) {
+  it(title, () => onModels({ east: {}, west: {} }, (brokers) => script(stageOf(brokers, { isPrepared }))), 120_000);
 }
 
 story('--lost stores the role while consumers run on the standby', async (stage) => {
@@ -35,15 +35,19 @@ story('a dry run of --lost stores no role while consumers run on the standby', a
   expect(stage.lines()).toMatchObject([{ from: 'east', to: 'west' }]);
 });
 
-story('--lost stores the role of a subscription that has never had a consumer', async (stage) => {
-  await stage.start(NAMED);
-  expect(await run('switch --all --lost east --to west')).toMatchObject({
-    code: 0,
-    said: expect.stringContaining('consumers get everything'),
-  });
-  await wait(20);
-  expect(stage.lines()).toMatchObject([{ from: 'west', state: 'stopped' }]);
-});
+story(
+  '--lost stores the role of a subscription that has never had a consumer',
+  async (stage) => {
+    await stage.start(NAMED);
+    expect(await run('switch --all --lost east --to west')).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('consumers get everything'),
+    });
+    await wait(20);
+    expect(stage.lines()).toMatchObject([{ from: 'west', state: 'stopped' }]);
+  },
+  true,
+);
 
 story('a failback needs no --force for a mirror that only lags', async (stage) => {
   await stage.start(NAMED);

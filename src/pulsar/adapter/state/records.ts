@@ -67,8 +67,9 @@ export interface SubscriptionRecord {
   readonly ends?: ReadonlyMap<number, SourcePosition>;
   /** Number of already acknowledged messages that a failover to this cluster would redeliver. Absent if unknown. */
   readonly repeats?: number;
-  /** See `FailoverRecord`. */
+  /** For both, see `FailoverRecord`. */
   readonly lacking?: number;
+  readonly isRewound?: boolean;
   /** The evidence that the positions are safe to acknowledge, as plain JSON with its own version. */
   readonly evidence?: unknown;
 }
@@ -247,6 +248,7 @@ export const { format: formatSubscription, parse: parseSubscription } = stored<S
   ends: optional(bySegment(position)),
   repeats: optional(integer),
   lacking: optional(integer),
+  isRewound: optional(flag),
   evidence: plain((json) => json),
 });
 

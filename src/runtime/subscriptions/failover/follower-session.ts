@@ -234,10 +234,12 @@ export class FollowerSession {
     const evidence = standby === undefined ? stored?.evidence : formatStandbyPosition(standby);
     const bound = tracker.repeats(this.counter.tallies);
     const repeats = bound === undefined ? undefined : bound + unproven;
-    const lacking = Math.max(tracker.rewound(this.counter.tallies), watch.gauge.lacking);
+    const rewound = tracker.rewound(this.counter.tallies);
+    const lacking = Math.max(rewound, watch.gauge.lacking);
     await this.store.write(name, {
       atMs,
       ...(lacking > 0 && { lacking }),
+      ...(rewound > 0 && { isRewound: true }),
       ...(repeats === undefined ? {} : { repeats }),
       ...(evidence === undefined ? {} : { evidence }),
     });

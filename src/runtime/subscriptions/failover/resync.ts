@@ -84,7 +84,7 @@ async function rewind({ subscription, from, to }: ResyncOptions, signal: AbortSi
   const record = (await records.load()).get(subscription);
   const standby = parseStandbyPosition(record?.evidence);
   await to.roles?.rewind(subscription);
-  if (record?.lacking !== undefined) return records.write(subscription, undefined);
+  if (record?.isRewound) return records.write(subscription, undefined);
   const advance = { subscription, source: from.cluster, to, standby, signal };
   const needed = totalOf(await backlogsOn(from, subscription));
   const { acknowledged } = await advanceStandby({ ...advance, isDryRun: true });

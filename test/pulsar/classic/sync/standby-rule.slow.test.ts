@@ -283,7 +283,7 @@ describe('a planned switch of all topics', () => {
     async (stage) => {
       const { east, west, command } = stage;
       await (await inSync(stage)).stop();
-      east.broker.deleteTopic(TOPIC);
+      east.broker.deleteTopic(`persistent://${TOPIC}`);
       const cause = `east no longer has the topic ${TOPIC}, but is still the active cluster of billing`;
       const { code, said } = await command(ALL, 'east');
       expect([code, said]).toEqual([1, [expect.stringContaining(cause)]]);

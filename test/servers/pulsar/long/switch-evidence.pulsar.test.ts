@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { JavaConsumer, ReadSettings } from '../../../../scripts/real-brokers/java-client.js';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
-import { backlogsOf, waitFor, write } from '../scenario.js';
+import { backlogsOf, untilMirrors, waitFor, write } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage } from '../stage.js';
 
 let stage: Stage;
@@ -48,11 +48,12 @@ class Application {
 /** Creates a topic with one segment and a subscription of the default type, which isthmus prepares for failover. */
 async function followed(name: string, subscriptions = [APP]): Promise<readonly [string, ReplicatorProcess]> {
   const topic = await stage.topic(name, 1);
-  for (const { admin } of stage.sides) expectOk(await admin.putSubscription(topic, APP, 'STREAM'));
-  return [
-    topic,
-    await stage.replicate(topic, { defaults: { subscriptions, ...(subscriptions.length > 0 && { active: 'a' }) } }),
-  ];
+  const isSynced = subscriptions.length > 0;
+  for (const { admin } of isSynced ? [stage.a] : stage.sides)
+    expectOk(await admin.putSubscription(topic, APP, 'STREAM'));
+  const replicator = await stage.replicate(topic, { defaults: { subscriptions, ...(isSynced && { active: 'a' }) } });
+  if (isSynced) await untilMirrors(replicator, stage.sides.length - 1);
+  return [topic, replicator];
 }
 
 /** Waits for a number of repeats that was determined after this call, and that satisfies a condition. */

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { backlogsOf, waitFor, write } from '../scenario.js';
+import { backlogsOf, untilMirrors, waitFor, write } from '../scenario.js';
 import { expectOk, type Side, Stage } from '../stage.js';
 
 let stage: Stage;
@@ -18,8 +18,11 @@ const FOLLOWED = { subscriptions: [APP], active: 'a' };
 /** Both clusters have a backlog of 100 messages. */
 async function filled(name: string, defaults: object, namespace?: string) {
   const topic = await stage.topic(name, 1, namespace);
-  for (const { admin } of stage.sides) expectOk(await admin.putSubscription(topic, APP, 'STREAM'));
+  const isFollowed = defaults === FOLLOWED;
+  for (const { admin } of isFollowed ? [stage.a] : stage.sides)
+    expectOk(await admin.putSubscription(topic, APP, 'STREAM'));
   const replicator = await stage.replicate(topic, { defaults });
+  if (isFollowed) await untilMirrors(replicator, 1);
   await write(stage.a, topic, { count: 100, seed: 1, ratePerSecond: 200 });
   const move = (...flags: string[]) => replicator.call('switch', topic, APP, ...flags);
   // A dry run waits for replication.

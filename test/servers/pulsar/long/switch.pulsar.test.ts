@@ -4,7 +4,7 @@ import { type Broker, startBrokers } from '../../../../scripts/real-brokers/brok
 import type { JavaConsumer, ReadSettings } from '../../../../scripts/real-brokers/java-client.js';
 import { isConverged, type ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import type { StatusDocument } from '../../../../src/pulsar/cli/status/index.js';
-import { waitFor, write } from '../scenario.js';
+import { untilMirrors, waitFor, write } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage } from '../stage.js';
 
 let stage: Stage;
@@ -24,13 +24,13 @@ const SWITCHES = Number(process.env.ISTHMUS_SWITCHES ?? 6);
 const READ = 77;
 const SUBSCRIPTIONS = ['stream', 'queue'];
 
-/** Creates a STREAM and a QUEUE subscription on all clusters, and starts isthmus configured to keep them ready for failover. */
+/** Creates a STREAM and a QUEUE subscription on `a`, and starts isthmus, which creates their mirrors on the other clusters. */
 async function replicate(on: Stage, topic: string): Promise<ReplicatorProcess> {
-  for (const { admin } of on.sides) {
-    expectOk(await admin.putSubscription(topic, 'stream', 'STREAM'));
-    expectOk(await admin.putSubscription(topic, 'queue', 'QUEUE'));
-  }
-  return on.replicate(topic, { defaults: { subscriptions: SUBSCRIPTIONS, active: 'a' } });
+  expectOk(await on.a.admin.putSubscription(topic, 'stream', 'STREAM'));
+  expectOk(await on.a.admin.putSubscription(topic, 'queue', 'QUEUE'));
+  const replicator = await on.replicate(topic, { defaults: { subscriptions: SUBSCRIPTIONS, active: 'a' } });
+  await untilMirrors(replicator, SUBSCRIPTIONS.length * (on.sides.length - 1));
+  return replicator;
 }
 
 /** Connects a consumer to each of the subscriptions. */

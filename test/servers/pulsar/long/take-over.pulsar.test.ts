@@ -49,10 +49,8 @@ it('a history whose copies are deleted is not delivered again, and a failover is
     await rest(b.broker, 'PUT', `${classic}/unload`);
     return (await statistics(b)).storageSize === 0;
   });
-  for (const { broker, admin } of sides) {
-    await rest(broker, 'POST', `scalable/${topic}/migrate`);
-    expectOk(await admin.putSubscription(topic, APP, 'STREAM'));
-  }
+  for (const { broker } of sides) await rest(broker, 'POST', `scalable/${topic}/migrate`);
+  expectOk(await a.admin.putSubscription(topic, APP, 'STREAM'));
 
   const [stateNamespace, synced] = ['public/state-take-over', { subscriptions: [APP], active: 'a' }];
   const check = async (defaults: object) => {
