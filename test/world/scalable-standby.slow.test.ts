@@ -84,6 +84,12 @@ describe('a subscription that the standby lacks', () => {
     expect([west.backlog(), problems()]).toEqual([0, []]);
   });
 
+  story('is reported if it is deselected before it has become a mirror', { isPrepared: false }, async (stage) => {
+    await stage.restart({ subscriptions: [] });
+    await wait();
+    expect(stage.problems()).toMatchObject([{ code: 'mirrorNotSelected', place: { from: 'east', to: 'west' } }]);
+  });
+
   story('is not created while the retained messages would fill a quota that blocks', ACTIVE, async (stage) => {
     const { west, problems } = stage;
     west.setQuota(0.9);

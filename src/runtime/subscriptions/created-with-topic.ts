@@ -11,41 +11,70 @@ interface NewTopic {
   readonly entries: () => readonly string[];
 }
 
+type Subscriptions = TopicAttributes['subscriptions'];
+
 const NO_ATTRIBUTES: TopicAttributes = { properties: {}, policies: {}, subscriptions: {} };
 
 /** Returns an admin for one topic, which stores with the roles that isthmus has created its subscriptions. */
 export function notingSubscriptions(admin: TopicAdmin, topic: NewTopic): TopicAdmin {
-  const { lookUps } = admin;
+  const notes = new CreationNotes(topic);
   const add = admin.addAttributes?.bind(admin);
   return {
-    lookUps,
-    create: async (name, creation, signal, attributes) =>
-      noted(await admin.create(name, creation, signal, attributes), attributes, topic),
+    lookUps: admin.lookUps,
+    async create(name, creation, signal, attributes) {
+      const result = await admin.create(name, creation, signal, attributes);
+      return notes.after(result, notes.synced(attributes?.subscriptions ?? {}));
+    },
     ...(add && {
-      addAttributes: async (name, kind, attributes, signal) =>
-        noted(await add(name, kind, attributes, signal), attributes, topic),
+      async addAttributes(name, kind, attributes, signal) {
+        const lacking = await notes.lacking(notes.synced(attributes.subscriptions));
+        return notes.after(await add(name, kind, attributes, signal), lacking);
+      },
     }),
   };
 }
 
-/** If the note cannot be stored, the subscriptions count as missing. The topic creator then retries them. */
-async function noted(result: CreationResult, wanted = NO_ATTRIBUTES, topic: NewTopic): Promise<CreationResult> {
-  if (result.type !== 'done' && result.type !== 'incomplete') return result;
-  const missing = result.type === 'done' ? NO_ATTRIBUTES : (result.missing ?? wanted);
-  const created = Object.entries(wanted.subscriptions).filter(
-    ([name]) => !Object.hasOwn(missing.subscriptions, name) && coverOf(topic.entries(), name) === 'listed',
-  );
-  const cluster = created.length > 0 ? topic.cluster() : undefined;
-  if (cluster === undefined) return result;
-  try {
-    await allEnded(created.map(([name]) => noteCreated(cluster, name)));
-    return result;
-  } catch (error) {
-    const failure = `the roles of its subscriptions: ${messageOf(error)}`;
-    return {
-      type: 'incomplete',
-      reason: result.type === 'done' ? failure : `${result.reason}; ${failure}`,
-      missing: { ...missing, subscriptions: { ...missing.subscriptions, ...Object.fromEntries(created) } },
-    };
+class CreationNotes {
+  /** The subscriptions that are created, and whose note may not be stored. */
+  private unnoted: Subscriptions = {};
+
+  constructor(private readonly topic: NewTopic) {}
+
+  synced(all: Subscriptions): Subscriptions {
+    return filtered(all, (name) => coverOf(this.topic.entries(), name) === 'listed');
   }
+
+  /** A request for a subscription also succeeds if an application has created it meanwhile. */
+  async lacking(wanted: Subscriptions): Promise<Subscriptions> {
+    const existing = Object.keys(wanted).length > 0 ? await this.topic.cluster()?.names?.() : undefined;
+    return filtered(wanted, (name) => existing?.includes(name) === false);
+  }
+
+  /** If a note cannot be stored, its subscription counts as missing, so that the topic creator retries it. */
+  async after(result: CreationResult, requested: Subscriptions): Promise<CreationResult> {
+    if (result.type !== 'done' && result.type !== 'incomplete') return result;
+    const missing = result.type === 'done' ? NO_ATTRIBUTES : result.missing;
+    if (missing === undefined) return result;
+    const created = filtered(requested, (name) => !Object.hasOwn(missing.subscriptions, name));
+    this.unnoted = { ...this.unnoted, ...created };
+    const names = Object.keys(this.unnoted);
+    const cluster = names.length > 0 ? this.topic.cluster() : undefined;
+    if (cluster === undefined) return result;
+    try {
+      await allEnded(names.map((name) => noteCreated(cluster, name)));
+      this.unnoted = {};
+      return result;
+    } catch (error) {
+      const failure = `the roles of its subscriptions: ${messageOf(error)}`;
+      return {
+        type: 'incomplete',
+        reason: result.type === 'done' ? failure : `${result.reason}; ${failure}`,
+        missing: { ...missing, subscriptions: { ...missing.subscriptions, ...this.unnoted } },
+      };
+    }
+  }
+}
+
+function filtered(all: Subscriptions, isWanted: (name: string) => boolean): Subscriptions {
+  return Object.fromEntries(Object.entries(all).filter(([name]) => isWanted(name)));
 }

@@ -35,11 +35,12 @@ export class UnselectedMirrors {
     this.dueAtMs = Number.POSITIVE_INFINITY;
     const readings = new Map<string, Reading>();
     const found: Condition[] = [];
-    for (const { topic, subscription, stored } of this.candidates(selection)) {
+    for (const { topic, subscription, stored, source } of this.candidates(selection)) {
       try {
         const roles = CLUSTER_ROLES.parse(stored);
-        const from = roles.active;
-        if (from === undefined || !roles.mirrors.includes(to)) continue;
+        // A subscription that isthmus has created grows too while it waits to become a mirror.
+        if (!roles.mirrors.includes(to) && !roles.created?.includes(to)) continue;
+        const from = roles.active ?? source;
         const key = JSON.stringify([topic, subscription]);
         const reading = await this.read(topic, subscription, this.readings.get(key));
         if (reading === undefined) continue;
@@ -61,9 +62,10 @@ export class UnselectedMirrors {
     const { name, state } = this.connection;
     return [...state.storedRoles()].flatMap(([topic, roles]) => {
       const { directions, subscriptions } = settingsFor(selection, topic);
-      if (!directions.some(([, to]) => to === name)) return [];
+      const [source] = directions.find(([, to]) => to === name) ?? [];
+      if (source === undefined) return [];
       const unselected = [...roles].filter(([subscription]) => coverOf(subscriptions, subscription) !== 'listed');
-      return unselected.map(([subscription, stored]) => ({ topic, subscription, stored }));
+      return unselected.map(([subscription, stored]) => ({ topic, subscription, stored, source }));
     });
   }
 
