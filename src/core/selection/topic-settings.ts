@@ -142,8 +142,8 @@ export const TOPIC_SETTINGS: { readonly [Name in keyof TopicSettings]-?: Setting
     values: { kind: 'cluster' },
     usual: undefined,
     about:
-      'The cluster on which the consumers of `subscriptions` run. The others become its mirrors when consumers acknowledge there. After that, only a switch changes the active cluster',
-    words: { absent: 'only a switch declares a standby', example: 'east' },
+      'The cluster on which the consumers of `subscriptions` run. isthmus creates its mirrors on the other clusters. After that, only a switch changes the active cluster',
+    words: { absent: 'the only cluster on which consumers acknowledge', example: 'east' },
   },
   rate: {
     values: { kind: 'rate' },

@@ -17,12 +17,12 @@ export function classicSchema(clusters: readonly string[], warn: Warn) {
     }),
     subscriptions: optional(several(subscriptionName(warn), { mayBeEmpty: true }), {
       about:
-        "Subscriptions whose acknowledgements are synced to the other clusters, so that their consumers can fail over: names, patterns with `*`, and exclusions such as `'!test-*'`. A pattern selects those of the active cluster; one that the standby already has waits for a `resync`",
+        "Subscriptions whose acknowledgements are synced to the other clusters, so that their consumers can fail over: names, patterns with `*`, and exclusions such as `'!test-*'`. A pattern selects those of the active cluster. A subscription that the standby already has waits for a `resync`",
       absent: 'none',
     }),
     active: optional(one(clusterName(clusters)), {
       about:
-        'The cluster on which their consumers run at first. The subscriptions of the other clusters become its mirrors. Once a role is stored, only a switch changes it',
+        'The cluster on which their consumers run at first. isthmus creates its mirrors on the other clusters. Once a role is stored, only a switch changes it',
       absent: 'the only cluster on which consumers acknowledge',
     }),
     audit: optional(one(flagOr('positions')), {
