@@ -119,10 +119,18 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'stories: a pattern takes over the subscription of a standby',
     file: 'core/subscriptions/standby-rule.ts',
-    from: "context.isByPattern && one.presence === 'present'",
+    from: 'isByPattern || !one.remembersConsumers',
     to: 'false',
     test: 'world/stories/rule.slow.test.ts',
     title: 'a pattern takes over no',
+  },
+  {
+    what: 'stories: a listed name takes over the subscription of an idle job',
+    file: 'core/subscriptions/standby-rule.ts',
+    from: 'isByPattern || !one.remembersConsumers',
+    to: 'isByPattern',
+    test: 'world/scalable-standby.slow.test.ts',
+    title: 'keeps the backlog of an idle job',
   },
   {
     what: 'stories: a lost cluster always returns as a mirror',

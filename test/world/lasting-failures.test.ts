@@ -85,11 +85,15 @@ onMirror('statistics that fail for 20 s during a split raise nothing', async (st
   expect(west.broker.disk.scalables.get(TOPIC)?.segments.size).toBe(3);
 });
 
-story('a standby that waits for consumers also names a quota that cannot be watched', ACTIVE, async (stage) => {
-  stage.west.broker.failingPaths.add(`/admin/v2/namespaces/${NAMESPACE}`);
-  await wait(100);
-  expect(stage.problems()).toContainEqual(atRisk(/^syncing waits .*; the backlog quota on west cannot be watched/));
-});
+story(
+  'a standby that waits also names a quota that cannot be watched',
+  { ...ACTIVE, isPrepared: true },
+  async (stage) => {
+    stage.west.broker.failingPaths.add(`/admin/v2/namespaces/${NAMESPACE}`);
+    await wait(100);
+    expect(stage.problems()).toContainEqual(atRisk(/^syncing waits .*; the backlog quota on west cannot be watched/));
+  },
+);
 
 onMirror('the alert of a quota stays while the policies of the standby cannot be read', async (stage) => {
   const { west, problems } = stage;

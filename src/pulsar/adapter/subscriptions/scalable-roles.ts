@@ -32,7 +32,7 @@ export function scalableRoles(
     typeOf: async (subscription) => (await statisticsOf({ ...options, subscription })).type,
     async create(subscription, type) {
       const created = { ...options, subscription };
-      if (!(await createSubscription(created, type, (await orUndefined(limits))?.backlogQuota))) return false;
+      if (!(await createSubscription(created, type, (await limits()).backlogQuota))) return false;
       // The first advance of the mirror covers the sealed segments too, so a failure here only delays that.
       await orUndefined(() => coverSealed(created).finally(() => touch(created)));
       return true;
