@@ -118,6 +118,14 @@ async function takeOnce(topic: Topic, side: Side, count: number): Promise<readon
   return (await consumer.take(count).finally(consumer.close)).toSorted();
 }
 
+/** A backlog can have more entries than a producer has sent messages. */
+function untilSameBacklog(topic: Topic, messages: number): Promise<void> {
+  return waitFor('the standby has the backlog of the active cluster', async () => {
+    const [active = 0, standby] = await Promise.all(stage.sides.map((side) => topic.backlog(side)));
+    return active >= messages && standby === active;
+  });
+}
+
 /** Producers write on both clusters, and a consumer on `a` processes each message. It stays connected until `leave`. */
 async function startTraffic(topic: Topic, prefix: string) {
   const consumer = await topic.consumer(stage.a);
@@ -164,7 +172,7 @@ describe.each([
     const isthmus = await start(topic);
     const resync = `resync ${topic.name} ${BILLING} --from a --to b`;
     const application = await topic.consumer(a);
-    expect(await application.take(105)).toHaveLength(105);
+    expect(await application.take(100)).toEqual(expect.arrayContaining(owed));
     // The problem shows after a minute. A mirror would have got two rounds of acknowledgements by then.
     const isNamed = ({ problems = [] }: StatusDocument) =>
       problems.some(({ command }) => command?.join(' ') === resync);
@@ -182,9 +190,9 @@ describe.each([
     await topic.send(a, numbered('m', 20));
     const isthmus = await start(topic);
     await isthmus.until('the standby is a mirror', hasState('mirror'), 120_000);
-    await waitFor('the mirror has the backlog', async () => (await topic.backlog(b)) === 20);
+    await untilSameBacklog(topic, 20);
     const application = await topic.consumer(a);
-    expect(await application.take(20)).toHaveLength(20);
+    expect(new Set(await application.take(20)).size).toBe(20);
     await waitFor('the mirror has followed', async () => (await topic.backlog(b)) === 0);
     await application.close();
     expect((await isthmus.status()).problems).toEqual([]);
@@ -229,7 +237,7 @@ describe.each([
 
     const open = numbered('open', 20);
     await topic.send(a, open);
-    await waitFor('the standby has the open messages', async () => (await topic.backlog(b)) === open.length);
+    await untilSameBacklog(topic, open.length);
     await today.kill();
     expect(await today.call('switch', '--all', '--lost', 'a', '--to', 'b')).toMatchObject({ code: 0 });
     expect(await takeOnce(topic, b, open.length)).toEqual(open.toSorted());
