@@ -58,10 +58,8 @@ function create({ east, west }: Brokers, kind: 'scalable' | 'classic' | 'source'
     else if (kind === 'classic' || broker === east) broker.createTopic(CLASSIC);
   }
   east.topic(CLASSIC)?.subscribe('billing', 'earliest');
-  for (const { disk, controller } of [east, west]) {
-    const scalable = disk.scalables.get(TOPIC);
-    if (scalable !== undefined) controller.subscribe(TOPIC, scalable, 'billing', 'QUEUE');
-  }
+  const scalable = east.disk.scalables.get(TOPIC);
+  if (scalable !== undefined) east.controller.subscribe(TOPIC, scalable, 'billing', 'QUEUE');
 }
 
 /** The typo reaches a running process, and then one that starts. Meanwhile, east gets a message and deletes what nothing keeps. */

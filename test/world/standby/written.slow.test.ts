@@ -38,14 +38,13 @@ it.each([
   },
 );
 
-it.each([
-  [{ active: 'a' }, false],
-  [{ active: undefined, isByPattern: true }, false],
-  [{ active: undefined }, true],
-])('with %j, a second region takes from an application that has never run: %s', async (file, isTaken) => {
-  const events = await eventsOf({ ...file, isPrepared: true }, [0, 'stopApplication', 60], [0, 'secondRegion', 90]);
-  expect(events.includes('limit:wrong file')).toBe(isTaken);
-});
+it.each([{ active: 'a' }, { active: undefined, isByPattern: true }, { active: undefined }])(
+  'with %j, a second region takes nothing from an application that has never run',
+  async (file) => {
+    const events = await eventsOf({ ...file, isPrepared: true }, [0, 'stopApplication', 60], [0, 'secondRegion', 90]);
+    expect(events).not.toContain('limit:wrong file');
+  },
+);
 
 it('a mirror follows a skip until the application that has moved there acknowledges', async () => {
   const events = await eventsOf(

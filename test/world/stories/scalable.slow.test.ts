@@ -60,20 +60,24 @@ story('a failback needs no --force for a mirror that only lags', async (stage) =
   });
 });
 
-story('no single failed read lets a switch turn the direction under running consumers', async ({ east, west }) => {
-  const tryEach = async () => {
-    for (const failed of [1, 2, 3]) {
-      let count = 0;
-      const mend = failRequests(east.broker, (path) => isStatistics(path) && ++count === failed);
-      expect(await run('switch --all --from east --to west --yes')).toMatchObject({
-        code: 1,
-        said: expect.stringContaining('Stop them first'),
-      });
-      mend();
-    }
-  };
-  await east.consume(0, () => west.consume(0, tryEach));
-});
+story(
+  'no single failed read lets a switch turn the direction under running consumers',
+  async ({ east, west }) => {
+    const tryEach = async () => {
+      for (const failed of [1, 2, 3]) {
+        let count = 0;
+        const mend = failRequests(east.broker, (path) => isStatistics(path) && ++count === failed);
+        expect(await run('switch --all --from east --to west --yes')).toMatchObject({
+          code: 1,
+          said: expect.stringContaining('Stop them first'),
+        });
+        mend();
+      }
+    };
+    await east.consume(0, () => west.consume(0, tryEach));
+  },
+  true,
+);
 
 story('a pattern whose subscriptions cannot be listed is a problem', async (stage) => {
   await stage.start({ subscriptions: ['new-*', `!${APP}`], active: 'east' });
