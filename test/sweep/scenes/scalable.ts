@@ -36,9 +36,9 @@ const created =
 const after = (...all: Step[]) => ({
   config: CONFIG,
   senders: [],
-  prepare: [created(1), subscribed('a', 'billing'), subscribed('b', 'billing'), ...all],
+  prepare: [created(1), subscribed('a', 'billing'), ...all],
 });
-const oneWay = (...all: Step[]) => ({ ...after(...all), config: ONE_WAY });
+const oneWay = (...all: Step[]) => ({ ...after(subscribed('b', 'billing'), ...all), config: ONE_WAY });
 
 const published = (prefix: string) => [on('a', (site) => site.publish(prefix, 3)), wait(2)];
 const consuming = on('a', async (site) => {
