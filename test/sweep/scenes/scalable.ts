@@ -263,7 +263,9 @@ export const SCALABLE_SCENES = [
   ),
   scenesOf(
     'checkpoint consumers',
-    after((stage) => stage.broker('a').disk.scalables.get(TOPIC)?.subscriptions.set('billing', 'CHECKPOINT')),
+    after(subscribed('b', 'billing'), (stage) =>
+      stage.broker('a').disk.scalables.get(TOPIC)?.subscriptions.set('billing', 'CHECKPOINT'),
+    ),
     [SWITCH, 1, 'checkpoint consumers'],
   ),
   scenesOf(
