@@ -38,6 +38,12 @@ type Name = keyof typeof CLUSTERS;
 const run = (settings: SupervisorSettings) => start({ createSupervisor, pulsarCluster }, 'new', settings);
 const runClassic = (settings: NonNullable<SupervisorSettings['classicTopics']>[string]) =>
   run({ topics: {}, classicTopics: { [TOPIC]: settings } });
+/** A subscription of the standby that has no stored role waits for this command. */
+const resyncClassic = () =>
+  command(main, `resync ${TOPIC} billing --from east --to west --yes`, {
+    topics: {},
+    classicTopics: { [TOPIC]: { subscriptions: ['billing'] } },
+  });
 const storedOn = ({ disk }: Broker) => disk.history.flatMap(({ entry }) => entry.payloads);
 
 /** What a further consumer gets on a cluster. */
@@ -124,6 +130,9 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
 
   it('the standby goes on following, and keeps a message that the restored source has forgotten', () =>
     onSample(release, 'forgotten', async ({ east, west }) => {
+      // Version 0.4.0 has stored no roles. The resync brings back a later message, whose original east has deleted.
+      const hasNoRole = release === '10d153bc';
+      if (hasNoRole) await resyncClassic();
       runClassic({ subscriptions: ['billing'] });
       consume(east);
       await wait(30);
@@ -131,7 +140,7 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
       await wait(30);
       const received = consume(west);
       await wait(1);
-      expect(received).toEqual(['forgotten']);
+      expect(received).toEqual(hasNoRole ? ['forgotten', 'consumed later'] : ['forgotten']);
     }));
 });
 
@@ -183,6 +192,8 @@ describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000
 
   it(`on ${CLASSIC_NO_MIRROR}, the standby gets the acknowledgements of a running consumer`, () =>
     onSample(release, CLASSIC_NO_MIRROR, async (brokers) => {
+      // Later releases have recorded this standby as a mirror.
+      if (release === 'dca5fb83') await resyncClassic();
       const { program, active, standby } = await goOn(brokers, DEPLOYMENTS[CLASSIC_NO_MIRROR]);
       publish(topicOn(active), 'unprocessed');
       await wait(60);
@@ -198,13 +209,8 @@ describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000
       await wait(60);
       await program.stop();
       active.end('killed');
-      // Since 0.6.0, the stored position of a standby that is no mirror needs a confirmation.
-      const consent = release === 'dca5fb83' ? '' : ' --yes';
-      await command(
-        main,
-        `switch ${TOPIC} billing --lost east --to west${consent}`,
-        settingsOf(DEPLOYMENTS[NO_MIRROR]),
-      );
+      // The stored position of a standby that is no mirror needs a confirmation.
+      await command(main, `switch ${TOPIC} billing --lost east --to west --yes`, settingsOf(DEPLOYMENTS[NO_MIRROR]));
       expect(await receivedOn(standby)).toEqual(['unprocessed']);
     }));
 
