@@ -42,7 +42,7 @@ async function sceneOn(brokers: readonly [Broker, Broker]) {
   await supervisor.start();
   const audit = () => supervisor.status().audits.find(({ from }) => from === 'a');
   const untilCompared = async () => {
-    for (const nowMs = Date.now(); (audit()?.verifiedUpToMs ?? 0) <= nowMs; ) await wait(1);
+    for (const nowMs = Date.now(); (audit()?.verifiedUpToMs ?? 0) <= nowMs;) await wait(1);
   };
   await untilCompared();
   let sequenceId = 0;

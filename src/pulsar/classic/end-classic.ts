@@ -14,8 +14,7 @@ type AuditOutcome =
   | { readonly type: 'auditKept'; readonly reason: 'unconfirmed'; readonly risk: string };
 
 export type ClassicEndStep =
-  | MirrorStep
-  | (Pair & { readonly cluster: string } & (AuditOutcome | { readonly type: 'replicatorForgotten' }));
+  MirrorStep | (Pair & { readonly cluster: string } & (AuditOutcome | { readonly type: 'replicatorForgotten' }));
 
 /** Yields each step when it is done. */
 export async function* endClassic(

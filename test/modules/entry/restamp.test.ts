@@ -338,8 +338,8 @@ function property(name: string, value: string): Uint8Array {
 }
 
 describe('withProducerName', () => {
-  it('a renamed copy has the same payload, the same other fields and an equally valid checksum', () => {
-    fc.assert(
+  it('a renamed copy has the same payload, the same other fields and an equally valid checksum', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...RESTAMPS),
         fc.string({ unit: 'grapheme', maxLength: 200 }),

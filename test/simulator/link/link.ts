@@ -14,6 +14,7 @@ import type { VirtualClock } from '../../../src/testing/index.js';
 import { type Incidents, LinkChecks } from '../checks/link-checks.js';
 import { LossChecks } from '../checks/loss-checks.js';
 import type { Refusal, SourceEntry } from '../checks/truth.js';
+import { hasLedgers } from '../cluster/ledgers.js';
 import type { SegmentLog } from '../cluster/log.js';
 import type { Topic } from '../cluster/topic.js';
 import { Claims } from './claims.js';
@@ -188,6 +189,8 @@ export class SimulatedDirection implements Direction {
 
   /** Only a topic that was created again can look like one that has gone back: if it is classic, or if its clock is behind. */
   wentBack(process: ReplicatorProcess, side: string): void {
+    // That report also stands for a subscription that was moved past stored entries, if the source names no limit as the cause.
+    if (side === 'cursors' && this.losses.hasDiscarded && !hasLedgers(this.world.schedule)) return;
     if (this.source.incarnation + this.remote.incarnation === 0) {
       return this.broken(`reports: ${process.name} reports a step back of the ${side} that did not happen`);
     }
