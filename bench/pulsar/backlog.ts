@@ -2,13 +2,12 @@
 import { randomBytes } from 'node:crypto';
 import { writeEntry } from 'isthmus';
 import type { PulsarClient } from 'isthmus/adapters/pulsar';
-import { deferred } from '../../src/platform/index.js';
 
 export const MESSAGE_BYTES = 1_024;
 
 /** Resolves when `entries` entries of `batch` messages each are stored. `topic` begins with `segment://` or `persistent://`. */
 export async function writeBacklog(client: PulsarClient, topic: string, entries: number, batch: number): Promise<void> {
-  const ended = deferred<'stored' | object>();
+  const ended = Promise.withResolvers<'stored' | object>();
   let stored = 0;
   const opened = await client.openProducer(
     { topic },

@@ -1,12 +1,3 @@
-/** A promise, and the function that resolves it. Node 20 does not have `Promise.withResolvers` yet. */
-export function deferred<T>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
-  let resolve: (value: T) => void = () => undefined;
-  const promise = new Promise<T>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
-}
-
 /** Like `Promise.all`, but no call is in flight when it rejects. */
 export async function allEnded<T>(calls: readonly Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(calls);

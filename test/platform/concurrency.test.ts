@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { ConcurrencyLimit, deferred, Sequence } from '../../src/platform/index.js';
+import { ConcurrencyLimit, Sequence } from '../../src/platform/index.js';
 
 it('a ConcurrencyLimit starts tasks in order, and never more than the limit at once', async () => {
   const limit = new ConcurrencyLimit(2);
   const started: number[] = [];
   const ends = [0, 1, 2, 3].map((id) => {
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     void limit.run(() => (started.push(id) > 0 ? promise : undefined));
     return resolve;
   });

@@ -11,7 +11,6 @@ import { lmdbStorage } from 'isthmus/adapters/lmdb';
 import { MemoryTopic, memoryStorage } from 'isthmus/adapters/memory';
 import { openBroker } from 'isthmus/adapters/storage';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../src/platform/index.js';
 import { BUT_IMMEDIATES, bothVersions, sendThrough, stopTimers } from '../support/fake-timers.js';
 import { storeFolder } from '../support/lmdb.js';
 
@@ -58,7 +57,7 @@ describe.each(await bothVersions(today, folders))('%s', (_, sdk) => {
     const remote = sdk.createHttpRemoteTopic({ cluster: 'west', topic: 'orders', peer: { url, token: 'token' } });
     const stop = new AbortController();
     await remote.layouts(stop.signal)[Symbol.asyncIterator]().next();
-    const sent = deferred<SendResult>();
+    const sent = Promise.withResolvers<SendResult>();
     const opened = await remote.open({ segmentId: 0, createdAtMs: 1 }, 0, sent.resolve);
     if (opened.type !== 'opened') throw new Error(opened.type);
     opened.producer.send({ position: { ledgerId: 1n, entryId: 0n }, previous: undefined, buffers });

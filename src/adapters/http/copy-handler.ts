@@ -6,7 +6,6 @@ import {
   after,
   callHost,
   checkCopyStore,
-  deferred,
   orAborted,
   orUndefined,
   STORE_LIMIT,
@@ -73,7 +72,7 @@ export class CopyHandler {
   private async watch(topics: readonly WatchedTopic[], waitMs: number, signal: AbortSignal): Promise<number[]> {
     const changed: number[] = [];
     const unread = new Set(topics.keys());
-    const isDue = deferred<void>();
+    const isDue = Promise.withResolvers<void>();
     let cancel: (() => void) | undefined;
     const follow = async ([topic, tag]: WatchedTopic, index: number, end: AbortSignal) => {
       const store = this.storeOf(topic);

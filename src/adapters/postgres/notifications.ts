@@ -5,7 +5,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Client } from 'pg';
-import { Backoff, deferred, Notifier, orAborted, RETRY, systemClock, Tasks } from '../../platform/index.js';
+import { Backoff, Notifier, orAborted, RETRY, systemClock, Tasks } from '../../platform/index.js';
 
 /** The shortest time between two notifications of a process, in milliseconds. Changes in between are sent together. */
 const PAUSE_MS = 5;
@@ -18,7 +18,7 @@ export class Notifications {
   private readonly happened = new Notifier();
   private readonly tasks = new Tasks();
   /** Resolves when the present connection leads to a former primary. */
-  private outdated = deferred<void>();
+  private outdated = Promise.withResolvers<void>();
 
   /** `channel` must consist of letters, digits and underscores. */
   constructor(
@@ -49,7 +49,7 @@ export class Notifications {
   private async stayConnected(signal: AbortSignal): Promise<void> {
     const backoff = new Backoff(systemClock, RETRY.connection);
     while (!signal.aborted) {
-      this.outdated = deferred();
+      this.outdated = Promise.withResolvers();
       const client = this.newClient();
       const failed = new Promise<never>((_, reject) => client.on('error', reject));
       const ending = new AbortController();

@@ -1,5 +1,5 @@
 /** Wakes the tasks that wait for a change of records. One poll serves all of them, and is one query while nothing changes. */
-import { after, deferred, getOrCreate, orAborted } from '../../platform/index.js';
+import { after, getOrCreate, orAborted } from '../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import { CHANGES } from './format.js';
 import type { SharedReads } from './shared-reads.js';
@@ -38,7 +38,7 @@ export class Wakeups {
   }
 
   register(keys: readonly string[]): Waiter {
-    const woken = deferred<void>();
+    const woken = Promise.withResolvers<void>();
     const own = keys.map((key) => ({ key, interest: { wake: woken.resolve } as Interest }));
     for (const { key, interest } of own) getOrCreate(this.interests, key, () => new Set()).add(interest);
     return {

@@ -1,5 +1,4 @@
 /** Moves the subscriptions of all topics of a group, beside the other steps of the stop. */
-import { deferred } from '../../platform/index.js';
 import { drain } from './drain.js';
 import type { GroupRun } from './group-run.js';
 import { listed, type MemberRun, onAll } from './members.js';
@@ -20,7 +19,7 @@ export function transferAll(group: GroupRun): Transfers {
   const names = pending.flatMap(({ subscriptions }) => subscriptions.map(({ name }) => name));
   if (names.length > 0) group.report(`moving the subscriptions ${listed([...new Set(names)])}`);
   const moved = new Map<MemberRun, Moved>();
-  const [unplanned, allPlanned] = [new Set(pending), deferred<void>()];
+  const [unplanned, allPlanned] = [new Set(pending), Promise.withResolvers<void>()];
   const done = onAll(pending, async (one) => {
     const onPlanned = () => {
       if (unplanned.delete(one) && unplanned.size === 0) allPlanned.resolve();

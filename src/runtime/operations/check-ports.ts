@@ -11,14 +11,7 @@ import {
   watchedNamespaces,
 } from '../../core/selection/index.js';
 import { messageOf } from '../../modules/errors.js';
-import {
-  ConcurrencyLimit,
-  deferred,
-  getOrCreate,
-  orAborted,
-  withSignals,
-  withTimeLimit,
-} from '../../platform/index.js';
+import { ConcurrencyLimit, getOrCreate, orAborted, withSignals, withTimeLimit } from '../../platform/index.js';
 import type { Clock, Finding, PlacedFinding, SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import type { CheckedClusters, Survey } from '../../ports/private/index.js';
 import { currentLayout } from '../current-layout.js';
@@ -84,7 +77,7 @@ async function list(
   const watched = cluster.readPolicies ? watchedNamespaces(selection, cluster.name) : entries.map(namespaceOf);
   const findings: Finding[] = [];
   for (const namespace of new Set([...named, ...watched])) {
-    const first = deferred<readonly Finding[]>();
+    const first = Promise.withResolvers<readonly Finding[]>();
     const watch = async (watching: AbortSignal) => {
       const ended = cluster.watchTopics?.(
         namespace,

@@ -11,7 +11,7 @@ import {
 import { earliest, isAfter } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
 import type { SourceSegment } from '../../modules/fit-checks/index.js';
-import { after, deferred, orAborted, orUndefined } from '../../platform/index.js';
+import { after, orAborted, orUndefined } from '../../platform/index.js';
 import type { CursorRecord } from '../../ports/index.js';
 import { type CheckPorts, StepBackCheck } from './check.js';
 import { SegmentEvidence } from './evidence.js';
@@ -190,7 +190,7 @@ export class StepBackChecker {
     if (source.notes === undefined) return record;
     const write = async () => source.notes?.write(this.segment.segmentId, record, this.record(), isShared);
     // `within` would create an abort signal, which costs more than a shared note.
-    const late = deferred<'late'>();
+    const late = Promise.withResolvers<'late'>();
     const cancel = after(clock, NOTE_MS, () => late.resolve('late'));
     const result = await orAborted(Promise.race([write(), late.promise]), this.ending).catch(() => 'late');
     cancel();

@@ -27,7 +27,6 @@ import {
   ABORTED,
   after,
   callHost,
-  deferred,
   orUndefined,
   sharedAbortController,
   Timer,
@@ -135,7 +134,7 @@ export class SegmentDriver {
   private error: unknown;
   /** The errors of the calls to the source, the remote or the cursor store that are being retried, by the name of the call. */
   private readonly failing = new Map<string, string>();
-  private readonly end = deferred<SegmentEnd>();
+  private readonly end = Promise.withResolvers<SegmentEnd>();
   /** Resolves when replication of the segment has ended and all its producers are closed. */
   readonly ended = this.end.promise;
   /** Always the same object, because a host may use it as the key of a map. */

@@ -1,7 +1,7 @@
 /** Repairs the layout of a topic on one cluster and runs its controller, while this process is the leader of that cluster. */
 import { DEFAULT_CAPS } from '../../core/convergence/index.js';
 import type { Layout } from '../../modules/layout/index.js';
-import { deferred, orUndefined, sleepOrAbort } from '../../platform/index.js';
+import { orUndefined, sleepOrAbort } from '../../platform/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import { createLayoutController, type LayoutController } from '../layout-controller.js';
 import { type Context, reportFailure } from './context.js';
@@ -109,7 +109,7 @@ export class LayoutLeader {
   /** Repairs the layout of a recreated topic, and restarts its controller. */
   repair(deleted: Layout | undefined): void {
     if (this.plan === undefined) return;
-    const { promise, resolve: done } = deferred<void>();
+    const { promise, resolve: done } = Promise.withResolvers<void>();
     this.repairs.push({ deleted, done });
     this.repaired = promise;
     this.restarter.restart();

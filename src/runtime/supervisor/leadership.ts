@@ -1,7 +1,7 @@
 /** Competes for the leadership of one cluster, and numbers the layout controllers of each term. */
 
 import { checkInteger, messageOf } from '../../modules/errors.js';
-import { after, Backoff, ConcurrencyLimit, deferred, orAborted, RETRY } from '../../platform/index.js';
+import { after, Backoff, ConcurrencyLimit, orAborted, RETRY } from '../../platform/index.js';
 import type { ClusterLease, ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { type Context, reportFailure } from './context.js';
 
@@ -89,7 +89,7 @@ async function leadWith(
   context: Context,
 ): Promise<void> {
   const { term } = lease;
-  const { promise: ended, resolve: end } = deferred<string>();
+  const { promise: ended, resolve: end } = Promise.withResolvers<string>();
   void lease.ended?.then(end, (error: unknown) => end(messageOf(error)));
   let controllers = 0;
   const nextControllerTerm = () => {

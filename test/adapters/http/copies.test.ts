@@ -4,7 +4,6 @@ import { createHttpExchangeHandler, createHttpRemoteTopic } from 'isthmus/adapte
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { testRemoteTopic } from 'isthmus/testing';
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/platform/index.js';
 import { copiesOverHttp } from '../../support/copies-over-http.js';
 import { newTopic, remoteSetup } from '../../support/memory-suites.js';
 
@@ -20,7 +19,7 @@ it('a remote topic that was recreated with the same epoch accepts no entries unt
   const { remote } = copiesOverHttp(store);
   const layouts = remote.layouts(new AbortController().signal)[Symbol.asyncIterator]();
   await layouts.next();
-  const sent = deferred<SendResult>();
+  const sent = Promise.withResolvers<SendResult>();
   const open = (segmentId: number) => remote.open({ segmentId, createdAtMs: 0 }, 0, sent.resolve);
   const opened = await open(0);
   Object.assign(store, topicAt(2).copyStore());

@@ -6,7 +6,7 @@ import pg from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ClientPool, clientBeside, clientLike } from '../../../src/adapters/postgres/clients.js';
 import { Primary } from '../../../src/adapters/postgres/primary.js';
-import { deferred, systemClock } from '../../../src/platform/index.js';
+import { systemClock } from '../../../src/platform/index.js';
 
 type Wrap = (pool: pg.Pool) => ClientPool;
 
@@ -224,7 +224,7 @@ it.each(POOLS.slice(0, 2))('if %s is empty, its next connection serves as the pr
 it('after a late probe, no call waits for the next one, until a probe is in time again', async () => {
   const { address, primary, serversAt, onMoved } = stage((pool) => pool);
   await serversAt(0);
-  const first = deferred<void>();
+  const first = Promise.withResolvers<void>();
   address.opening = () => first.promise;
   await serversAt(30);
   first.resolve();
@@ -233,7 +233,7 @@ it('after a late probe, no call waits for the next one, until a probe is in time
   // With stopped timers, a call that waits for this probe would never end.
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
-  const second = deferred<void>();
+  const second = Promise.withResolvers<void>();
   Object.assign(address, { server: 'b', opening: () => second.promise });
   expect(await serversAt(60)).toBe('a');
   second.resolve();
@@ -270,7 +270,7 @@ it('the extra connection has the password of the pool, which is not enumerable',
 it('a slow probe does not undo a switchover that a later connection has shown', async () => {
   const { address, serversAt, onMoved } = stage((pool) => pool);
   await serversAt(0);
-  const slow = deferred<void>();
+  const slow = Promise.withResolvers<void>();
   address.opening = () => slow.promise;
   await serversAt(30);
   Object.assign(address, { server: 'b', opening: () => Promise.resolve() });

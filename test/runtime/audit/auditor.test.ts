@@ -2,7 +2,7 @@
 import type { SupervisedCluster, SupervisorOptions } from 'isthmus';
 import { describe, expect, it } from 'vitest';
 import { formatAuditProgress, parseAuditProgress } from '../../../src/core/comparison/index.js';
-import { deferred, orAborted, sharedAbortController } from '../../../src/platform/index.js';
+import { orAborted, sharedAbortController } from '../../../src/platform/index.js';
 import type { AuditPorts } from '../../../src/ports/index.js';
 import { Auditor, clearDifferences } from '../../../src/runtime/audit/index.js';
 import { loadAudited } from '../../../src/runtime/audit/period.js';
@@ -293,7 +293,7 @@ describe('the audit in the supervisor', () => {
   });
 
   it('a process audits only while it leads the source cluster, and not after it has stopped', async () => {
-    const lease = deferred<{ term: number }>();
+    const lease = Promise.withResolvers<{ term: number }>();
     const lead: SupervisedCluster['lead'] = (signal) => orAborted(lease.promise, signal);
     const { supervisor, advance, store } = supervised(AUDITED, { lead, sharesSegments: true });
     await advance(20_000);

@@ -1,10 +1,9 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/platform/index.js';
 import { SharedCall } from '../../../src/runtime/recovery/shared-call.js';
 
 it('callers that ask during a call share the next one, and never get the older result', async () => {
-  const mayEnd = deferred<void>();
+  const mayEnd = Promise.withResolvers<void>();
   let calls = 0;
   const shared = new SharedCall(async () => {
     const number = ++calls;

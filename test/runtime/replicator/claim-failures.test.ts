@@ -3,12 +3,12 @@ import { createLayout, createReplicator } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { splitSegment } from 'isthmus/core';
 import { expect, it } from 'vitest';
-import { deferred, orAborted } from '../../../src/platform/index.js';
+import { orAborted } from '../../../src/platform/index.js';
 import type { Clock, SegmentClaim } from '../../../src/ports/index.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
 import { sleepOn } from '../../support/timeline-sleep.js';
 
-const taken = () => deferred<SegmentClaim>().promise;
+const taken = () => Promise.withResolvers<SegmentClaim>().promise;
 
 type Claim = (segmentId: number) => Promise<SegmentClaim>;
 
@@ -51,7 +51,7 @@ it.each([0, 30_000])('the failure of a claim stays if each call fails after %i m
 it('the failure of a claim ends when another process has drained the segment', async () => {
   const { a, start } = clusters();
   const failureAfter = start((segmentId) => (segmentId === 0 ? Promise.reject(new Error('busy')) : taken()));
-  start(async () => ({ ending: deferred<'lost'>().promise, release: async () => undefined }));
+  start(async () => ({ ending: Promise.withResolvers<'lost'>().promise, release: async () => undefined }));
   expect(await failureAfter(5)).toBe('the claims: busy');
   a.change((layout) => splitSegment(layout, 0, { nowMs: 2 }));
   expect(await failureAfter(60)).toBeUndefined();

@@ -3,7 +3,6 @@ import { createReplicator, type RemoteTopic, type ReplicatorPorts } from 'isthmu
 import { describe, expect, it } from 'vitest';
 import { lagOfSegments } from '../../../src/core/health/index.js';
 import { UNCHECKED_PRUNING } from '../../../src/core/replication/index.js';
-import { deferred } from '../../../src/platform/index.js';
 import { HIGH, LOW, RestoreStage } from './restore-stage.js';
 
 /** The time that the gauge and the status show for the direction. */
@@ -35,7 +34,7 @@ describe.each(['window', 'readBack'] as const)('with dedup by %s', (dedup) => {
     await stage.write(HIGH);
     await stage.stop();
     restore();
-    const answers = deferred<void>();
+    const answers = Promise.withResolvers<void>();
     startWith(stage, ({ source }) => ({
       source: {
         ...source,
@@ -55,7 +54,7 @@ describe.each(['window', 'readBack'] as const)('with dedup by %s', (dedup) => {
     await stage.write(LOW);
     await stage.stop();
     restore();
-    const answers = deferred<void>();
+    const answers = Promise.withResolvers<void>();
     const { port } = stage;
     stage.start({
       watermark: (...call) => answers.promise.then(() => port.watermark(...call)),
@@ -74,7 +73,7 @@ describe.each(['window', 'readBack'] as const)('with dedup by %s', (dedup) => {
     await stage.write(LOW);
     await stage.settle();
     expect(completeBeforeMs(stage)).toBeDefined();
-    const writes = deferred<void>();
+    const writes = Promise.withResolvers<void>();
     turn = writes.promise;
     restore();
     await stage.settle();
@@ -95,7 +94,7 @@ describe.each(['window', 'readBack'] as const)('with dedup by %s', (dedup) => {
     const timeOfOther = () =>
       stage.replicator?.status().segments.find(({ segmentId }) => segmentId === 2)?.completeBeforeMs;
     expect(timeOfOther()).toBeDefined();
-    const writes = deferred<void>();
+    const writes = Promise.withResolvers<void>();
     turn = writes.promise;
     restore();
     await stage.settle();
@@ -130,7 +129,7 @@ it('a direction has no recovery point while a check searches for the last copy t
   const restore = stage.backUp('remote');
   await stage.write(LOW);
   await stage.settle();
-  const reads = deferred<void>();
+  const reads = Promise.withResolvers<void>();
   turn = reads.promise;
   restore();
   await stage.settle();
@@ -152,9 +151,10 @@ it.each([
       if (isDown) throw new Error('down');
       return (await stage.port.holds?.(...call)) === true;
     };
-    const whileIdle = () => deferred<void>().promise;
+    const whileIdle = () => Promise.withResolvers<void>().promise;
     // A lane that has opened repeats a failed check. Without one, only the polls do.
-    const open: RemoteTopic['open'] = (...call) => (hangs ? deferred<never>().promise : stage.port.open(...call));
+    const open: RemoteTopic['open'] = (...call) =>
+      hangs ? Promise.withResolvers<never>().promise : stage.port.open(...call);
     startWith(stage, ({ source, remote }) => ({
       source: { ...source, whileIdle },
       remote: { ...remote, holds, open },

@@ -1,7 +1,6 @@
 /** A job starts a replicator, waits until all is replicated, and stops. After a restore, the subscription on the source misleads it. */
 import { createReplicator } from 'isthmus';
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../src/platform/index.js';
 import { HIGH, type Keeper, LOW, RestoreStage } from './restore-stage.js';
 
 /** The copies at the moment at which `untilReplicated` resolves; undefined if it has not resolved after three seconds. */
@@ -65,7 +64,7 @@ it('untilReplicated waits while the cursor of a restore that was found is not st
   });
   await stage.write(LOW);
   await stage.settle();
-  const writes = deferred<void>();
+  const writes = Promise.withResolvers<void>();
   turn = writes.promise;
   restore();
   await stage.settle();
@@ -106,7 +105,7 @@ describe.each(['window', 'readBack'] as const)('untilReplicated checks each time
       if (hasSplit) stage.split(0, 'source');
       await stage.settle();
       await stage.stop();
-      const granted = deferred<void>();
+      const granted = Promise.withResolvers<void>();
       startWith(granted.promise);
       expect(await copiesWhenReplicated(stage)).toEqual([0, 1, 2]);
       restore();

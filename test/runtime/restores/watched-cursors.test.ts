@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { sessionRecord, TOPIC_ID } from '../../../src/core/replication/index.js';
-import { deferred } from '../../../src/platform/index.js';
 import type { CursorRecord, CursorStore } from '../../../src/ports/index.js';
 import { claimIdOf } from '../../../src/runtime/recovery/sessions.js';
 import { WatchedCursors } from '../../../src/runtime/restores/watched-cursors.js';
@@ -67,7 +66,7 @@ describe('a cursor with a checkpoint', () => {
   /** `meanwhile` is written while a load is on its way, and that load returns `loaded`. */
   async function stepBacksAt(loaded: Map<number, CursorRecord>, ...meanwhile: Map<number, CursorRecord>[]) {
     let stepBacks = 0;
-    const answer = deferred<typeof loaded>();
+    const answer = Promise.withResolvers<typeof loaded>();
     const store: CursorStore = { load: () => answer.promise, write: async () => ({ type: 'written' }) };
     const cursors = new WatchedCursors(
       store,

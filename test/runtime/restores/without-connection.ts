@@ -1,5 +1,4 @@
 import type { RemoteTopic, Send, SendResult } from 'isthmus';
-import { deferred } from '../../../src/platform/index.js';
 import type { RestoreStage } from './restore-stage.js';
 
 /** A producer without a connection, as over HTTP. It calls `beforeSend`, and its send arrives even if that restores the remote. */
@@ -11,7 +10,7 @@ export function withoutConnection({ port }: RestoreStage, beforeSend: () => void
     let sending = Promise.resolve();
     const sendAlone = async (send: Send) => {
       beforeSend();
-      const result = deferred<SendResult>();
+      const result = Promise.withResolvers<SendResult>();
       const again = await port.open(source, segmentId, result.resolve);
       if (again.type !== 'opened') throw new Error(`the producer cannot be opened: ${again.type}`);
       again.producer.send(send);

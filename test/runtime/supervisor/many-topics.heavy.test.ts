@@ -1,7 +1,6 @@
 /** A supervisor with many topics does not block other work, and does less for each of them. */
 import type { SupervisedTopic } from 'isthmus';
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/platform/index.js';
 import { supervise, TestCluster } from './stage.js';
 
 const topicsOf = (count: number) =>
@@ -11,7 +10,7 @@ const topicsOf = (count: number) =>
 
 it('a leader starts at most 32 layout controllers at once', async () => {
   const [a, b] = [new TestCluster('a'), new TestCluster('b')];
-  const answered = deferred<void>();
+  const answered = Promise.withResolvers<void>();
   let requests = 0;
   a.topicPorts = {
     repairLayout: () => {

@@ -9,7 +9,6 @@ import type {
   SupervisorOptions,
 } from 'isthmus';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../src/platform/index.js';
 import { supervise, TestCluster } from './stage.js';
 
 const [OLD, NEW] = ['t/n/old', 't/n/new'];
@@ -93,7 +92,7 @@ describe('a move with a name', () => {
 
   it('a move is opened only when the cluster of its destination is ready', async () => {
     const adapter = new Adapter();
-    const ready = deferred<readonly Finding[]>();
+    const ready = Promise.withResolvers<readonly Finding[]>();
     const { advance, names } = adapter.start(MOVES, {}, [adapter.b.ports({ prepare: () => ready.promise })]);
     await advance();
     expect([adapter.calls, names()]).toEqual([[], [OLD]]);
@@ -186,7 +185,7 @@ describe('a change of the moves', () => {
 
   it('a move whose settings have changed while it was opened is closed without starting its replicator', async () => {
     const adapter = new Adapter();
-    const opening = deferred<void>();
+    const opening = Promise.withResolvers<void>();
     adapter.opening = opening.promise;
     const { supervisor, advance, eventsOf } = adapter.start({ [OLD]: { ...FORTH, hash: 'java' } });
     await advance();

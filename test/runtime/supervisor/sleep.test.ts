@@ -4,7 +4,6 @@ import { memoryStorage } from 'isthmus/adapters/memory';
 import { openBroker } from 'isthmus/adapters/storage';
 import { expect, it } from 'vitest';
 import type { Selection } from '../../../src/core/selection/index.js';
-import { deferred } from '../../../src/platform/index.js';
 import type { IdleWatch, ProcessNotice } from '../../../src/ports/index.js';
 import { metricsText } from '../../../src/pulsar/cli/status/index.js';
 import type { Context } from '../../../src/runtime/supervisor/context.js';
@@ -181,13 +180,13 @@ it('a topic whose reads fail does not fall asleep', async () => {
 
 it('a topic that runs without leaders calls them when a layout needs a repair', async () => {
   const { b, start } = watched();
-  const damage = deferred<void>();
+  const damage = Promise.withResolvers<void>();
   let repairs = 0;
   b.topicPorts = {
     repairLayout: async () => void repairs++,
-    untilRepairNeeded: () => (repairs === 0 ? damage.promise : deferred<void>().promise),
+    untilRepairNeeded: () => (repairs === 0 ? damage.promise : Promise.withResolvers<void>().promise),
     // The topic stays awake while this call lasts.
-    stopAutomaticMerges: () => deferred<undefined>().promise,
+    stopAutomaticMerges: () => Promise.withResolvers<undefined>().promise,
   };
   const { advance } = start();
   await advance(5_000);

@@ -1,12 +1,15 @@
 /** Tests the requests for the backlogs of many directions that have not started. */
 import { getEventListeners } from 'node:events';
 import { expect, it } from 'vitest';
-import { deferred } from '../../../src/platform/index.js';
 import { StandbyGauges } from '../../../src/runtime/supervisor/standby-gauges.js';
 import { HandClock } from '../../support/hand-clock.js';
 
 it('1,000 waiting directions add no listener to the signal of the supervisor, and send no request after it has stopped', async () => {
-  const [clock, stopping, answer] = [new HandClock(), new AbortController(), deferred<Map<number, number>>()];
+  const [clock, stopping, answer] = [
+    new HandClock(),
+    new AbortController(),
+    Promise.withResolvers<Map<number, number>>(),
+  ];
   const gauges = new StandbyGauges(clock, stopping.signal);
   let requests = 0;
   const source = {

@@ -9,7 +9,7 @@ import {
 } from 'isthmus';
 import { splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
-import { deferred, orAborted, systemClock } from '../../../src/platform/index.js';
+import { orAborted, systemClock } from '../../../src/platform/index.js';
 import type { SubscriptionCluster } from '../../../src/ports/index.js';
 import type { Context } from '../../../src/runtime/supervisor/context.js';
 import { competeFor, type Leadership } from '../../../src/runtime/supervisor/leadership.js';
@@ -79,7 +79,7 @@ describe('starting and stopping', () => {
 
   it('stopping first gives up unreachable clusters, so that a pending call to one does not delay it', async () => {
     const [a, b] = pair();
-    const { promise: abandoned, resolve: abandonIfUnreachable } = deferred<void>();
+    const { promise: abandoned, resolve: abandonIfUnreachable } = Promise.withResolvers<void>();
     const lead = () => abandoned.then(() => Promise.reject(new Error('closed')));
     const { supervisor, advance } = supervise([a.ports(), b.ports({ lead, abandonIfUnreachable })], { topics: {} });
     await advance();
@@ -252,7 +252,7 @@ describe('topics that come and go', () => {
   it('a topic of a pattern counts as missing on a cluster only after that cluster has listed its topics', async () => {
     const [a, b] = pair();
     a.create('public/default/orders');
-    const { promise: asked, resolve: answer } = deferred<void>();
+    const { promise: asked, resolve: answer } = Promise.withResolvers<void>();
     const watchTopics: typeof b.watchTopics = (...args) => asked.then(() => b.watchTopics(...args));
     const settings = { topics: { 'public/default/*': ONE_WAY } };
     const { advance, obstacles } = supervise([watched(a), watched(b, { watchTopics })], settings);
@@ -359,7 +359,7 @@ describe('layouts', () => {
   it('replicators wait for the repair of a recreated topic, also if another restart was already pending', async () => {
     const { a, b, clusters, recreate } = recreating();
     const repairs: (readonly Layout[])[] = [];
-    const { promise: repaired, resolve: endRepair } = deferred<void>();
+    const { promise: repaired, resolve: endRepair } = Promise.withResolvers<void>();
     b.topicPorts = {
       repairLayout: async (deleted) => (deleted.length > 0 && repairs.push(deleted) ? repaired : undefined),
     };
@@ -380,7 +380,7 @@ describe('layouts', () => {
 
   it('a controller is replaced when its topic was created again, also if the cluster does not report that', async () => {
     const [a, b] = pair();
-    const { promise: recreated, resolve: recreate } = deferred<Layout>();
+    const { promise: recreated, resolve: recreate } = Promise.withResolvers<Layout>();
     const { store, segments } = b.topic('x').layoutHost();
     async function* watch(signal: AbortSignal) {
       yield await store.load();
@@ -452,7 +452,7 @@ describe('layouts', () => {
 describe('operators', () => {
   it('a halt during a slow connect closes that connection, and starts no replicator on it', async () => {
     const [a, b] = pair();
-    const { promise: connected, resolve: endConnect } = deferred<void>();
+    const { promise: connected, resolve: endConnect } = Promise.withResolvers<void>();
     const calls: string[] = [];
     const [source, cursors, remote] = [a.topic('x').source('b'), a.topic('x').cursors('b'), b.topic('x').remote('a')];
     const close = async () => calls.push('close');

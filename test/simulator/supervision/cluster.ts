@@ -1,6 +1,6 @@
 /** The stored state of a simulated cluster: its topics, its lease, its policies and its pauses. */
 import type { Layout } from '../../../src/modules/layout/index.js';
-import { deferred, Notifier } from '../../../src/platform/index.js';
+import { Notifier } from '../../../src/platform/index.js';
 import type { ExchangeHandler, ProcessNotice } from '../../../src/ports/index.js';
 import type { Process } from '../../../src/simulator/process.js';
 import { CLUSTERS, type Stage } from './stage.js';
@@ -50,7 +50,7 @@ export class SimulatedCluster {
   /** Gives the lease to a process, unless another one has it. */
   acquire(process: Process): Lease | undefined {
     if (this.lease !== undefined || !process.isAlive) return undefined;
-    const { promise: ended, resolve: end } = deferred<string>();
+    const { promise: ended, resolve: end } = Promise.withResolvers<string>();
     const lease = { process, term: ++this.term, ended, end };
     this.lease = lease;
     process.onDeath.push(() => this.stage.clock.schedule(process.noticedInMs(), () => this.release(lease)));

@@ -2,7 +2,7 @@
  * Watches all idle subscriptions of a cluster with one timer, and with one request per broker and minute. A consumer cannot do
  * this job, because brokers never deliver markers and aborted transactions, although these count as backlog.
  */
-import { backgroundTimer, deferred, orAborted, systemClock } from '../../../platform/index.js';
+import { backgroundTimer, orAborted, systemClock } from '../../../platform/index.js';
 
 /** A broker's statistics of the Pulsar topic that stores a segment. */
 export interface TopicActivity {
@@ -45,7 +45,7 @@ export class IdleWatch {
    * Returns the message counts of the topics, which the next call must pass as `before`.
    */
   async whileIdle(topics: readonly string[], subscription: string, before: string, signal: AbortSignal) {
-    const { promise, resolve } = deferred<string>();
+    const { promise, resolve } = Promise.withResolvers<string>();
     const waiter = { topics, subscription, before, resolve };
     const counts = this.check(waiter);
     if (counts !== undefined) return counts;

@@ -5,7 +5,7 @@
  */
 
 import { checkInteger } from '../../../modules/errors.js';
-import { Backoff, callHost, deferred, RETRY, sleepOrAbort, systemClock } from '../../../platform/index.js';
+import { Backoff, callHost, RETRY, sleepOrAbort, systemClock } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import {
   type Closed,
@@ -86,7 +86,7 @@ export async function* leaderships(options: LeaderOptions, signal: AbortSignal):
 }
 
 class LockAttempt {
-  private readonly ending = deferred<string>();
+  private readonly ending = Promise.withResolvers<string>();
   readonly ended = this.ending.promise;
   private producer: Producer | undefined;
   /** The term of this leader. Undefined until the process has the lock. */
@@ -102,7 +102,7 @@ class LockAttempt {
 
   /** Waits until this process has the lock, and returns the term. Returns undefined if the attempt failed. */
   async begin(): Promise<number | undefined> {
-    const { promise: ready, resolve: onReady } = deferred<void>();
+    const { promise: ready, resolve: onReady } = Promise.withResolvers<void>();
     const refusal = await this.open({ access: 'waitForExclusive' }, onReady);
     if (refusal !== undefined) {
       this.failed(reasonOf(refusal));

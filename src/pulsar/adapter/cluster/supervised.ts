@@ -3,7 +3,7 @@
 import { DEFAULT_CAPS } from '../../../core/convergence/index.js';
 import { replicates } from '../../../core/selection/index.js';
 import type { Caps } from '../../../modules/merge-rule/internal.js';
-import { deferred, detached, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
+import { detached, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
 import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
 import type { FigureKeeper } from '../../../ports/private/index.js';
 import type { ClassicCluster } from '../../classic/ports/index.js';
@@ -179,7 +179,7 @@ async function watchTopics(
 ): Promise<readonly Finding[]> {
   const faults = await checkAccess(namespace, connection, 'watch');
   if (faults.length > 0 || signal.aborted) return faults;
-  const { promise: ended, resolve: end } = deferred<void>();
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>();
   const withoutTwins = twinFilter();
   const watch = await connection.client.watchTopics(namespace, {
     onUpdate: (update) => onUpdate(withPlainNames(update, withoutTwins)),

@@ -10,7 +10,6 @@ import {
   ABORTED,
   Backoff,
   callHost,
-  deferred,
   Notifier,
   orAborted,
   RETRY,
@@ -160,7 +159,7 @@ export class PulsarLayouts implements LayoutReader {
   /** Opens a layout watch on a broker. Returns a promise for the end of the watch, or the reason why opening failed. */
   private async openSession(): Promise<string | { readonly closed: Promise<Closed> }> {
     const { client, topic } = this.options;
-    const { promise: closed, resolve: onClosed } = deferred<Closed>();
+    const { promise: closed, resolve: onClosed } = Promise.withResolvers<Closed>();
     const result = await client.openLayoutSession(topic, { onUpdate: (update) => this.receive(update), onClosed });
     if (result.type === 'refused') {
       // The topic was deleted. Forget its layout: a new topic with the same name starts with a lower epoch, and its layouts would

@@ -2,7 +2,7 @@
 
 import { type Evidence, entryChecksum, entryFact, type Fact } from '../../../core/replication/index.js';
 import { isAfter, isSameEntry, positionBefore, type SourcePosition } from '../../../modules/entry/index.js';
-import { deferred, within } from '../../../platform/index.js';
+import { within } from '../../../platform/index.js';
 import type { StoredEntry } from '../../../ports/index.js';
 import { Feed } from './feed.js';
 import type { FeedOptions } from './feed-types.js';
@@ -24,7 +24,7 @@ export async function deliversEntry(
   { client, clock, topic, readerName }: ProbePlace,
   { position, checksum }: Evidence,
 ): Promise<boolean> {
-  const { promise: delivered, resolve } = deferred<boolean>();
+  const { promise: delivered, resolve } = Promise.withResolvers<boolean>();
   const from = { ledgerId: position.ledgerId, entryId: position.entryId };
   const result = await client.subscribe(
     { topic, subscription: newReaderName(readerName), durable: false, from },

@@ -5,7 +5,7 @@
  */
 
 import { isAfter } from '../../../modules/entry/index.js';
-import { deferred, within } from '../../../platform/index.js';
+import { within } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import type { Consumer, EntryPosition, PulsarClient } from '../protocol/index.js';
 import { lastPositionOf } from './probes.js';
@@ -52,7 +52,7 @@ export class SealedEnd {
    */
   private async isLast(position: EntryPosition): Promise<boolean> {
     const { client, clock, topic, readerName } = this.options;
-    const { promise: decided, resolve: decide } = deferred<boolean>();
+    const { promise: decided, resolve: decide } = Promise.withResolvers<boolean>();
     let reader: Consumer | undefined;
     const from = position.entryId < 0n ? { ...position, entryId: 0n } : position;
     const result = await client.subscribe(

@@ -4,7 +4,7 @@
  */
 import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
-import { allEnded, deferred, orUndefined } from '../../../platform/index.js';
+import { allEnded, orUndefined } from '../../../platform/index.js';
 import type { RemotePin } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, isTaken, type Refusal, reasonOf } from '../protocol/index.js';
 import { boundAt, deletedUpTo, entryAt, entryUpTo, keeps, lastPositionOf } from '../reading/index.js';
@@ -39,7 +39,7 @@ export class TopicPin implements RemotePin {
   private readonly asked = new Set<number>();
   private ensured: Promise<void> | undefined;
   /** Resolves if the latest `create` has subscribed to each segment, so that only the request to the topic is left. */
-  private onAllSegments = deferred<undefined>();
+  private onAllSegments = Promise.withResolvers<undefined>();
   /** Another process may have released the pin just as this one began to use it. So a move after this time creates it once more. */
   private repeatAtMs: number | undefined;
   /** The number of producers that are open or opening, and the number of all that ever were. */
@@ -189,7 +189,7 @@ export class TopicPin implements RemotePin {
    */
   private async create(): Promise<void> {
     const { requests, subscription, topics } = this.place;
-    const onAllSegments = deferred<undefined>();
+    const onAllSegments = Promise.withResolvers<undefined>();
     this.onAllSegments = onAllSegments;
     let isMissingOnAny = false;
     await this.releasing;

@@ -2,7 +2,7 @@
 
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
-import { deferred, systemClock } from '../../../platform/index.js';
+import { systemClock } from '../../../platform/index.js';
 import type { Send, SendResult, StoredEntry } from '../../../ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { lastPositionOf, newReaderName, type ReadBackWait, readBack } from '../reading/index.js';
@@ -46,7 +46,7 @@ export async function* readSegment(
 
 /** Adds one entry at the end of a segment. */
 export async function addEntry(access: SegmentAccess, send: Send): Promise<SendResult> {
-  const { promise: result, resolve: report } = deferred<SendResult>();
+  const { promise: result, resolve: report } = Promise.withResolvers<SendResult>();
   const opened = await open(access, report);
   if (opened.type !== 'opened') return opened;
   opened.producer.send(send);

@@ -3,7 +3,7 @@
  * If it has more segments than its share, it gives back those that it has claimed last.
  */
 
-import { after, Backoff, callHost, deferred, Notifier, RETRY } from '../../../platform/index.js';
+import { after, Backoff, callHost, Notifier, RETRY } from '../../../platform/index.js';
 import type { Clock, SegmentClaim } from '../../../ports/index.js';
 import { isTaken, type Refusal, reasonOf } from '../protocol/index.js';
 import type { Members } from '../state/index.js';
@@ -104,7 +104,7 @@ export class Claims {
   }
 
   private got(segmentId: number, lock: SegmentLock): SegmentClaim {
-    const { promise: asked, resolve } = deferred<'asked' | 'lost'>();
+    const { promise: asked, resolve } = Promise.withResolvers<'asked' | 'lost'>();
     const { clock, members } = this.options;
     const cancelReturn = members?.standsBy ? after(clock, BORROWED_MS, () => this.rebalance()) : undefined;
     // An orderly stop would wait for ever to store its cursor.

@@ -16,7 +16,6 @@ import {
   positionBefore,
   type SourcePosition,
 } from '../../../modules/entry/index.js';
-import { deferred } from '../../../platform/index.js';
 import type { EntryRead, StoredEntry } from '../../../ports/index.js';
 import { type Consumer, type EntryPosition, type Refusal, reasonOf } from '../protocol/index.js';
 import {
@@ -52,7 +51,7 @@ const SEEN_ENTRIES = 4;
 /** Opens the exclusive consumer on a segment. Refused with `consumerBusy` while another process owns the segment. */
 export async function lockSegment(options: SegmentLockOptions): Promise<SegmentLock | Refusal> {
   const { client, topic, subscription, startsAtEnd = false } = options;
-  const { promise: lost, resolve: end } = deferred<string>();
+  const { promise: lost, resolve: end } = Promise.withResolvers<string>();
   const result = await client.subscribe(
     { topic, subscription, durable: true, ...(startsAtEnd && { startsAtEnd }) },
     { onEntry: () => undefined, onClosed: (closed) => end(reasonOf(closed)) },

@@ -3,7 +3,7 @@
  * hands, the owner calls all processes, and they run it together as if no topic slept.
  */
 import { equalShapes } from '../../../modules/join-lattice/index.js';
-import { ABORTED, deferred, orUndefined, sharedAbortController, sleepOrAbort } from '../../../platform/index.js';
+import { ABORTED, orUndefined, sharedAbortController, sleepOrAbort } from '../../../platform/index.js';
 import type { SupervisedTopic } from '../../../ports/index.js';
 import type { Activity } from '../../replicator/types.js';
 import type { Context } from '../context.js';
@@ -38,7 +38,7 @@ export class AwakeTopic {
   /** The time of the last entry or alarm. */
   activeAtMs = Number.NEGATIVE_INFINITY;
   askedUntilMs = Number.NEGATIVE_INFINITY;
-  private readonly running = deferred<void>();
+  private readonly running = Promise.withResolvers<void>();
   /** Resolves when the replicators know their layouts, or the topic has ended. */
   readonly started = this.running.promise;
   /** Resolves when the topic rests or stops. */

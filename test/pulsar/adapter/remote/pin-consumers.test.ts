@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { deferred, systemClock } from '../../../../src/platform/index.js';
+import { systemClock } from '../../../../src/platform/index.js';
 import { PinConsumers } from '../../../../src/pulsar/adapter/remote/pin-consumers.js';
 import { SegmentTopics } from '../../../../src/pulsar/adapter/topic/index.js';
 import { FakeClient } from '../fake-client.js';
@@ -7,7 +7,7 @@ import { FakeClient } from '../fake-client.js';
 it('a consumer of the pin is closed at the end, although the attempt before it fails late', async () => {
   const client = new FakeClient();
   const topics = new SegmentTopics('topic://shop/eu/orders', { load: vi.fn(), watch: vi.fn() });
-  const lateCheck = deferred<string | undefined>();
+  const lateCheck = Promise.withResolvers<string | undefined>();
   vi.spyOn(topics, 'whyReplaced').mockReturnValueOnce(lateCheck.promise);
   const consumers = new PinConsumers({ client, topics, subscription: 'pin', clock: systemClock });
 

@@ -4,7 +4,6 @@ import { createLayout, type IsthmusError, type Layout, type Segment, type SendRe
 import { splitSegment } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
 import { batchMessage, encodeBatch, encodeMessage, type OuterFields } from '../../../../src/modules/entry/index.js';
-import { deferred } from '../../../../src/platform/index.js';
 import { type PulsarRemoteOptions, pulsarRemote } from '../../../../src/pulsar/adapter/remote/index.js';
 import { RequestError, type TopicRequests } from '../../../../src/pulsar/adapter/topic/requests.js';
 import { PinKeeper } from '../../../../src/runtime/recovery/pin-keeper.js';
@@ -155,7 +154,7 @@ describe('pulsarRemote: opening a producer', () => {
   });
 
   it('a producer opens while the pin is registered on the topic, and is returned only afterwards', async () => {
-    const { promise: registered, resolve } = deferred<void>();
+    const { promise: registered, resolve } = Promise.withResolvers<void>();
     const { remote, client } = stage({ requests: requestsWith({ ensureSubscription: () => registered }) });
     const types: string[] = [];
     const opening = remote

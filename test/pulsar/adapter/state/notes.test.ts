@@ -1,9 +1,8 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/platform/index.js';
 import { StateNotes } from '../../../../src/pulsar/adapter/state/notes.js';
 
 it('a note that has waited for the state topic does not replace a later one', async () => {
-  const synced = deferred<void>();
+  const synced = Promise.withResolvers<void>();
   const appended: object[] = [];
   const log = {
     isFollowing: false,

@@ -3,7 +3,6 @@ import { type KafkaRecord, openKafkaTopic } from 'isthmus/adapters/kafka';
 import type { TopicDestination } from 'isthmus/forwarding';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Kafka, startKafka } from '../../../../scripts/kafka/cluster.js';
-import { deferred } from '../../../../src/platform/index.js';
 import { newStore } from '../../../adapters/kafka/store.js';
 import { bothVersions, stopTimers } from '../../../support/fake-timers.js';
 
@@ -22,7 +21,7 @@ it.each(versions)('%s', { timeout: 30_000 }, async (_, sdk) => {
   const client = { bootstrapBrokers: [kafka.address] };
   const topic = await sdk.openKafkaTopic({ topic: 'orders', client, onError: ({ message }) => expect.fail(message) });
   const store = newStore().destination;
-  const copied = deferred<bigint>();
+  const copied = Promise.withResolvers<bigint>();
   const destination: TopicDestination<KafkaRecord> = {
     ...store,
     storeSpans(segmentId, offers, sources) {

@@ -2,7 +2,6 @@
 import { writeEntry } from 'isthmus';
 import { createPulsarClient, PulsarAdmin } from 'isthmus/adapters/pulsar';
 import { expect, it } from 'vitest';
-import { deferred } from '../../../../src/platform/index.js';
 import { BUT_IMMEDIATES, bothVersions, stopTimers } from '../../../support/fake-timers.js';
 
 const [serviceUrl = '', adminUrl = ''] = process.env.PULSAR_A?.split(',') ?? [];
@@ -13,7 +12,7 @@ it.each(versions)('%s', { timeout: 60_000 }, async (version, sdk) => {
   stopTimers(BUT_IMMEDIATES);
   expect(await new sdk.PulsarAdmin({ urls: [adminUrl] }).createScalable(topic, 1)).toMatchObject({ type: 'ok' });
   const client = sdk.createPulsarClient({ serviceUrls: [serviceUrl] });
-  const sent = deferred<string>();
+  const sent = Promise.withResolvers<string>();
   const opened = await client.openProducer(
     { topic: `persistent://${topic}-classic` },
     {

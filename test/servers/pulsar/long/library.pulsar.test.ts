@@ -12,7 +12,6 @@ import { testAuditedTopic, testCutoverPorts, testSupervisedCluster } from 'isthm
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Cluster, type Clusters, openClusters } from '../../../../scripts/real-brokers/brokers.js';
 import { expectOk, rest, subscribeCheck } from '../../../../scripts/real-brokers/rest.js';
-import { deferred } from '../../../../src/platform/index.js';
 import { movePorts, PulsarConnection } from '../../../../src/pulsar/adapter/cluster/index.js';
 import { auditedTopic } from '../../../../src/pulsar/adapter/connection/audited.js';
 import { segmentTopic } from '../../../../src/pulsar/adapter/topic/segment-topics.js';
@@ -43,7 +42,7 @@ afterAll(async () => {
 
 /** Returns false if the broker refuses the producer or an entry. */
 async function send(topic: string, entries: readonly EntryBuffers[] = messages(1)): Promise<boolean> {
-  const { promise, resolve } = deferred<boolean>();
+  const { promise, resolve } = Promise.withResolvers<boolean>();
   let receipts = 0;
   const onReceipt = () => ++receipts === entries.length && resolve(true);
   const refused = () => resolve(false);
