@@ -118,7 +118,7 @@ export class World {
     this.loop.after(downMs, () => broker.life === life && !this.broken.has(broker.name) && broker.start());
   }
 
-  /** Creates a topic with the subscription of the application, before its first message. */
+  /** Creates a topic with the subscription of the application, before its first message. isthmus creates that subscription on a standby. */
   createTopic(broker: Broker, topic: string, segments: number): void {
     const { controller, disk } = broker;
     if (this.mix.move?.partitions !== undefined) {
@@ -128,7 +128,9 @@ export class World {
     }
     controller.create(topic, segments);
     const layout = disk.scalables.get(topic);
-    if (layout && this.mix.consumer) controller.subscribe(topic, layout, BILLING, this.mix.consumer.toUpperCase());
+    const isStandby = this.mix.follows && this.mix.directions.some(([from, to]) => from === 'a' && to === broker.name);
+    if (layout && this.mix.consumer && !isStandby)
+      controller.subscribe(topic, layout, BILLING, this.mix.consumer.toUpperCase());
   }
 
   private addBroker(name: string): Broker {
