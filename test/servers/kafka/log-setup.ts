@@ -1,10 +1,13 @@
 /** The hooks of `testSourceLog` on a real broker. A partition is never sealed, so there is no `seal`. */
-import * as client from '@platformatic/kafka';
+import type { Broker } from '@platformatic/kafka';
 import type { KafkaRecord, KafkaTopic } from 'isthmus/adapters/kafka';
 import type { Kafka } from '../../../scripts/kafka/cluster.js';
 import { settingsOf } from '../../../src/adapters/kafka/decide/options.js';
 import { offsetOf } from '../../../src/adapters/kafka/decide/positions.js';
 import { openTopicWith } from '../../../src/adapters/kafka/topic.js';
+import { loadClient } from '../../../src/adapters/kafka/wire/client.js';
+
+const client = await loadClient();
 
 let topics = 0;
 
@@ -14,7 +17,7 @@ export async function logSetup({ call, address }: Kafka) {
   let step = (): Promise<void> | undefined => undefined;
   /** Each request takes a connection first. */
   class ConnectionPool extends client.ConnectionPool {
-    override async get(broker: client.Broker) {
+    override async get(broker: Broker) {
       await step();
       return super.get(broker);
     }

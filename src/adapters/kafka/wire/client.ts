@@ -6,13 +6,16 @@ import { IsthmusError, isError, messageOf } from '../../../modules/errors.js';
 import { nativeCrc32c, zstdCodec, zstdFrame } from '../../../platform/index.js';
 import type { BatchCodecs } from '../decide/batches.js';
 
-export type Client = typeof import('@platformatic/kafka');
+type Requests = typeof import('@platformatic/kafka/apis');
+export type Client = Omit<typeof import('@platformatic/kafka'), keyof Requests> & Requests;
 
 export async function loadClient(): Promise<Client> {
   try {
-    return await import('@platformatic/kafka');
+    const [main, requests] = await Promise.all([import('@platformatic/kafka'), import('@platformatic/kafka/apis')]);
+    return { ...main, ...requests };
   } catch (cause) {
-    const message = 'the package @platformatic/kafka cannot be loaded: run `npm install @platformatic/kafka`';
+    const message =
+      'the package @platformatic/kafka cannot be loaded, or is older than 2.20: run `npm install @platformatic/kafka@latest`';
     throw new IsthmusError('invalidOperation', message, { cause });
   }
 }

@@ -1,5 +1,6 @@
 /** One fetch. The response is parsed here, because the client's parser would decode all its batches. */
-import type { fetchV13, Reader } from '@platformatic/kafka';
+import type { Reader } from '@platformatic/kafka';
+import type { fetchV13 } from '@platformatic/kafka/apis';
 import type { Fetched } from '../decide/committed.js';
 import { changesOf, type FetchSession, type Requests } from '../decide/fetch-session.js';
 import type { Address } from '../decide/layout.js';

@@ -29,7 +29,8 @@ export function waitingFindings({ topic, subscription, active, clusters }: Exist
       place: { topic, from: active, to, subscription },
       where: placeText({ topic, cluster: to }),
       what: `isthmus has not created ${subscription} there, so it ${waits}`,
-      remedy: `if an application on ${to} uses it, take it out of subscriptions. Otherwise run isthmus resync ${topic} ${subscription} --from ${active} --to ${to}`,
+      remedy: `if an application on ${to} uses it, take it out of subscriptions. Otherwise make it a mirror`,
+      command: ['resync', topic, subscription, '--from', active, '--to', to],
     }));
 }
 

@@ -290,7 +290,7 @@ it('a topic with a mirror does not count as local when its replicators have vani
     for (const site of [east, west]) replicateTo(site, [site.broker.name]);
     const program = run();
     await wait(120);
-    expect(problemsOf(program).join()).toMatch(/failoverAtRisk: .*does not replicate the topic/);
+    expect(problemsOf(program).join()).toMatch(/^replicatorMissing: east has no replicator to west/);
   }));
 
 it('the markers of a resting subscription make no figure unknown, and hide no dropped message', () =>
