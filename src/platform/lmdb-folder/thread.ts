@@ -116,7 +116,7 @@ function unwatch(signals: Signals): void {
 
 /**
  * Lets the commits under way end before Node stops their threads. If Node stops a thread in the callback of a transaction, the
- * call gives no result. `write_progress` in `writer.cpp` of lmdb 3.5.9 still reads its uninitialised `result`, which on Node 26
+ * call gives no result. `write_progress` in `writer.cpp` of lmdb 3.5.12 still reads its uninitialised `result`, which on Node 26
  * can end the process with a segmentation fault. Remove this listener once the oldest supported lmdb checks the status of that call.
  */
 function finishCommits(): void {

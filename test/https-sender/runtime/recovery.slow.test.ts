@@ -160,7 +160,7 @@ describe.skipIf(isWindows)('another process in the folder', () => {
     expect(stored()).toEqual(['1', '2', '3']);
   });
 
-  it('a sender waits for another thread of its process, and continues after that thread was terminated', async () => {
+  it('a sender waits for another thread of its process, and continues after that thread has ended without a stop', async () => {
     const { target, start, folder, stored, lines } = await program();
     const first = start();
     await first.flush();
@@ -168,7 +168,10 @@ describe.skipIf(isWindows)('another process in the folder', () => {
       const { parentPort, workerData: { entry, options } } = require('node:worker_threads');
       import('tsx/esm/api').then(({ tsImport }) => tsImport(entry, entry)).then(({ createHttpsSender }) => {
         const sender = createHttpsSender(options);
-        parentPort.on('message', (payload) => sender.send({ payload }).then(() => parentPort.postMessage('stored')));
+        parentPort.on('message', (payload) => {
+          if (payload === 'exit') process.exit();
+          sender.send({ payload }).then(() => parentPort.postMessage('stored'));
+        });
       });`;
     const entry = new URL('../../../src/https-sender/index.ts', import.meta.url).href;
     const remote = { url: target.url, caPem: target.caPem, topic: 'orders', ...target.credential };
@@ -181,7 +184,9 @@ describe.skipIf(isWindows)('another process in the folder', () => {
     worker.postMessage('2');
     await once(worker, 'message');
     expect(first.status()).toMatchObject(TAKEN);
-    await worker.terminate();
+    // lmdb can crash the whole process if `terminate` meets a commit. An exit of the thread waits for that commit.
+    worker.postMessage('exit');
+    await once(worker, 'exit');
     await eventually(() => first.status().state === 'running');
     await first.flush();
     expect(new Set(stored())).toEqual(new Set(['1', '2']));
