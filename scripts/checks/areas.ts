@@ -146,7 +146,7 @@ const TABLE = {
     steps: [
       {
         name: 'tools:compiled',
-        command: 'node scripts/install.mjs zstd-napi@0.0.13 better-sqlite3@12.11.1 aws-crt@1.33.3',
+        command: 'node scripts/install.mjs zstd-napi@0.0.13 better-sqlite3@13.3.0 aws-crt@1.33.3',
         // Without optimisation, the packages compile in a third of the time.
         env: { CFLAGS: '-O0', CXXFLAGS: '-O0', JOBS: 'max' },
       },
