@@ -17,7 +17,7 @@ export interface LedgerStart {
   readonly firstOwnMs: number | undefined;
 }
 
-/** What is known about one source segment after it was read. */
+/** The facts of one source segment after it was read. */
 export interface SegmentHistory {
   readonly segment: Segment;
   readonly deletedUpTo: SegmentPlace;

@@ -35,7 +35,7 @@ export function hadEntries(hole: Hole, { ends, keptAfter, compared }: HoleSigns)
   return wasMoved || ends.some((end) => isUnreadIn(hole, end, compared));
 }
 
-/** What the cursor of isthmus's replicator says about the entries of a hole that the destination should have. */
+/** Decides from the cursor of isthmus's replicator whether a hole had entries that the destination should have. */
 export function owedInHole(
   hole: Hole,
   cursor: CursorRecord | undefined,

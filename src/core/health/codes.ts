@@ -308,7 +308,7 @@ export const PROBLEM_KINDS = Object.freeze({
   policyLimits: warning('change the policy of the namespace, or accept its limit'),
   /** Only `check` reports it. It names what isthmus changes in the `autoScalePolicy` of a topic. */
   scalingChanged: warning('accept the change, or change the settings'),
-  /** Only `check` reports it. A default of this version treats the configuration differently than an earlier version did. */
+  /** Only `check` reports it. The configuration relies on a default for which the changelog has an upgrade step. */
   defaultChanged: warning('write the setting that you want into the configuration'),
   /**
    * The state namespace lacks a policy or a topic, Pulsar replicates it, or requests for its replication policy keep failing.

@@ -34,7 +34,7 @@ export interface Cover {
   readonly unlisted: readonly string[];
   /** Why `unlisted` is not known. */
   readonly failure?: string;
-  /** True if the cluster that is asked lacks the topic. */
+  /** True if the queried cluster lacks the topic. */
   readonly lacksTopic?: boolean;
 }
 

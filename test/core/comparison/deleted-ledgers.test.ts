@@ -1,4 +1,4 @@
-/** What the cursors prove about entries that a cluster has deleted. */
+/** The evidence of the cursors about entries that a cluster has deleted. */
 import { createLayout } from 'isthmus';
 import { describe, expect, it } from 'vitest';
 import { keptSinceMs, owedInHole } from '../../../src/core/comparison/index.js';

@@ -1,4 +1,4 @@
-/** What the destination of a scalable topic gets and keeps if the configuration sets nothing but the topic. */
+/** The messages that the destination of a scalable topic gets and keeps if the configuration sets nothing but the topic. */
 import { describe, expect, it } from 'vitest';
 import { createSupervisor, type Supervisor, type SupervisorOptions } from '../../../src/index.js';
 import { PulsarConnection, supervisedCluster } from '../../../src/pulsar/adapter/cluster/index.js';

@@ -1,6 +1,6 @@
 /**
  * A broker keeps no record of a deleted ledger. So the cursor notes which ledgers had entries for the remote, and a comparison can
- * tell whether the source has deleted such entries.
+ * detect that the source has deleted those entries.
  */
 import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import type { CursorRecord, OwedEntries } from './cursor-record.js';

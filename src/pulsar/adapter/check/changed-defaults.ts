@@ -1,4 +1,4 @@
-/** Tells the operator of an existing installation where the defaults of 0.13.0 treat the configuration differently. */
+/** Finds the topics of an existing installation that the defaults of 0.13.0 treat differently. */
 import { placeText } from '../../../core/health/index.js';
 import { namespaceOf, type Selection, settingsFor } from '../../../core/selection/index.js';
 import { orUndefined } from '../../../platform/index.js';

@@ -8,7 +8,7 @@ import type { Clock } from '../../../ports/index.js';
 
 /** The added bytes come out of the reserve below the broker's size limit, so only the start of a long cluster name is used. */
 const MAX_CLUSTER_LENGTH = 64;
-/** While copies are sent, the topic is asked again after this time, because an operator can enable deduplication. */
+/** While copies are sent, the setting is read again after this time, because an operator can enable deduplication. */
 const KNOWN_MS = 30_000;
 
 export function renamedCopy(copy: EntryBuffers): EntryBuffers {

@@ -1,4 +1,4 @@
-/** A direction is switched off, and the destination has deleted its copies. Only the stored record tells that from a one-way setup. */
+/** A direction is switched off, and the destination has deleted its copies. Only the stored record distinguishes that from a one-way setup. */
 import { expect, it, vi } from 'vitest';
 import type { Program } from '../../../../src/pulsar/cli/commands/run/program.js';
 import { onStage, pass, type Stage, TOPIC } from '../stage.js';

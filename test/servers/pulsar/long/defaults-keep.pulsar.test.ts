@@ -1,4 +1,4 @@
-/** What the destination of a scalable topic gets and keeps under the default settings. */
+/** The messages that the destination of a scalable topic gets and keeps under the default settings. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { ProducerSettings } from '../../../../scripts/real-brokers/java-client.js';

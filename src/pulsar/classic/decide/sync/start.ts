@@ -122,7 +122,7 @@ export function isShortHistory(destination: ClassicSide, start: SourcePosition):
   return entriesIn(destination, allBefore(destination, start, 0)) <= SHORT_HISTORY_ENTRIES;
 }
 
-/** True if a history of this size can be a backlog, and leaves room for new messages. Its age would exceed a limit of time. */
+/** True if a history of this size fills at most half of the quota. False for each quota by age, because a history is old. */
 export function fitsQuota(historyBytes: number, { bytes, ageMs }: BacklogSize): boolean {
   return ageMs === 0 && (bytes === 0 || historyBytes <= bytes / 2);
 }
