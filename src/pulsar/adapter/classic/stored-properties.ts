@@ -1,7 +1,7 @@
 /** The properties that isthmus stores with the subscription of a standby. */
 import { z } from 'zod';
 import { entryKey, parseSourcePosition } from '../../../modules/entry/index.js';
-import type { Role, SendCount, Stored } from '../../classic/decide/index.js';
+import type { SendCount, Stored } from '../../classic/decide/index.js';
 
 const ROLE = 'isthmus.role';
 const SENDS = 'isthmus.sends';
@@ -42,32 +42,28 @@ export function parseStored(cluster: string, all: Readonly<Record<string, string
   const others = Object.entries(all).filter(([key]) => !OWN.includes(key) && !key.startsWith(RESERVED));
   const marks = MARKS.map((mark) => [mark, all[`isthmus.${mark}`]] as const);
   return {
-    role: parseRole(cluster, all[ROLE]),
+    role: parseOwn(STORED_ROLE, cluster, all[ROLE]),
     marks: Object.fromEntries(
       marks.flatMap(([mark, text]) => (text === undefined ? [] : [[mark, parseSourcePosition(text)]])),
     ),
-    sendCount: parseSendCount(cluster, all[SENDS]),
+    sendCount: parseOwn(STORED_SENDS, cluster, all[SENDS]),
     properties: others.length > 0 ? Object.fromEntries(others) : undefined,
   };
 }
 
-/** A role that cannot be read, or that a tool has copied from another cluster, counts as none. So the subscription is no mirror. */
-function parseRole(here: string, text: string | undefined): Role | undefined {
+/**
+ * A property that cannot be read, or that a tool has copied from another cluster, counts as absent. Without a role, the subscription is
+ * no mirror. Without a count, the follower compares the sends since the topic was loaded.
+ */
+function parseOwn<Value extends { readonly version: number; readonly cluster: string }>(
+  schema: z.ZodType<Value>,
+  here: string,
+  text: string | undefined,
+): Omit<Value, 'version' | 'cluster'> | undefined {
   if (text === undefined) return undefined;
   try {
-    const { version: _, cluster, ...role } = STORED_ROLE.parse(JSON.parse(text));
-    return cluster === here ? role : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-/** Likewise. Without a count, the follower compares the sends since the topic was loaded. */
-function parseSendCount(here: string, text: string | undefined): SendCount | undefined {
-  if (text === undefined) return undefined;
-  try {
-    const { version: _, cluster, ...count } = STORED_SENDS.parse(JSON.parse(text));
-    return cluster === here ? count : undefined;
+    const { version: _, cluster, ...value } = schema.parse(JSON.parse(text));
+    return cluster === here ? value : undefined;
   } catch {
     return undefined;
   }
