@@ -1,6 +1,5 @@
 /** The whole broker of one cluster. */
-import { formatShape, shapeOf } from 'isthmus/join-lattice';
-import type { ClusterStatus, ManualOperation, Receive } from 'isthmus/replication';
+import { type ClusterStatus, formatShape, type ManualOperation, type Receive, shapeOf } from 'isthmus/replication';
 import { acknowledge, type BatchId, consume, createTopic, type Delivery, deleteTopic, produce } from './clients.js';
 import type { Cluster } from './cluster.js';
 import type { Batch, Message } from './message.js';

@@ -1,6 +1,6 @@
 /** One cluster as a process: `server.ts CLUSTER FOLDER east=7001 west=7002 north=7003`. The numbers are ports. */
 import { setTimeout as wait } from 'node:timers/promises';
-import { SharedLimit } from 'isthmus';
+import { RateBudget } from 'isthmus/replication';
 import { startBroker } from './broker.js';
 import { openCluster } from './cluster.js';
 import { connect, serverFor } from './http.js';
@@ -22,7 +22,7 @@ if (!ports.has(cluster) || ![...ports.values()].every(Number.isInteger)) {
 const host: Host = {
   wait,
   onError: (report) => console.error(`${cluster}: ${report.code}: ${report.message}`),
-  budget: new SharedLimit({ bytesPerSecond: 10_000_000 }),
+  budget: new RateBudget({ bytesPerSecond: 10_000_000, wait, now: Date.now }),
   // By default, a copied batch is kept for a minute, because the store of a peer can fail over to a replica that lags.
   maxReplicaLagMs: process.env.MAX_REPLICA_LAG_MS ? Number(process.env.MAX_REPLICA_LAG_MS) : undefined,
 };

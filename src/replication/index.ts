@@ -1,6 +1,10 @@
 /**
  * Replicates a whole broker in any format: all its topics, to all other clusters. The broker gives its format, its store and its transport
- * to `replicateCluster`. The code is pure: it has no clock but `wait` and `now`, and no I/O but your functions.
+ * to `replicateCluster`. The code is pure: it loads no dependency, and has no clock but `wait` and `now`, and no I/O but your functions.
+ *
+ * A broker needs no other import: the layouts, the hashes and the positions are here too. `testBroker` of `isthmus/testing` tests it.
+ *
+ * {@includeCode ../../examples/first-steps/broker.ts}
  *
  * @packageDocumentation
  */
@@ -15,6 +19,7 @@ export {
 } from '../modules/dedup-keys/index.js';
 export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../modules/errors.js';
 export type { RemoteSegments } from '../modules/fit-checks/index.js';
+export { formatShape, type Shape, shapeOf } from '../modules/join-lattice/index.js';
 export {
   type CreateLayoutOptions,
   createLayout,
@@ -23,10 +28,29 @@ export {
   parseLayout,
   type Segment,
 } from '../modules/layout/index.js';
+export { siblingBoundaries } from '../modules/merge-rule/index.js';
 export { type MessageHashes, type PlannedPart, type PlanPartsOptions, planParts } from '../modules/re-batcher/index.js';
 export { bucketHash, type HashRange, hashKey, segmentHash } from '../modules/ring/index.js';
-export { nextPosition, type Stamp, type StoredBatch } from '../modules/send-queue/index.js';
+export {
+  type GrantListener,
+  nextPosition,
+  type RebatchBudget,
+  type RebatchCost,
+  type Stamp,
+  type StoredBatch,
+  type Wait,
+} from '../modules/send-queue/index.js';
+export { RateBudget, type RateBudgetOptions } from './budget.js';
 export { createTopic, deleteTopic, raiseGeneration } from './generations/index.js';
+export {
+  type HashedMemoryMessage,
+  type MemoryBatch,
+  MemoryBroker,
+  type MemoryBrokerOptions,
+  type MemoryBrokerTopicOptions,
+  type MemoryDelivery,
+  type MemoryMessage,
+} from './memory/index.js';
 export { type BudgetUse, type ObserveClusterOptions, type ObservedBudget, observeCluster } from './metrics.js';
 export type {
   ClusterFormat,

@@ -35,7 +35,7 @@ export interface BudgetUse {
   readonly utilisation: number;
 }
 
-/** A budget that knows its use. `SharedLimit` of `isthmus` is one. */
+/** A budget that knows its use. A `RateBudget` is one. */
 export interface ObservedBudget {
   report(): BudgetUse;
 }

@@ -62,7 +62,7 @@ export interface ReplicateClusterOptions<Data, Message> extends ReceiverOptions 
   readonly createTopics?: boolean | undefined;
   /** The most segments and buckets that this cluster asks for in one topic. It accepts more from its peers. Default 64 and 16. */
   readonly caps?: Caps | undefined;
-  /** A segment pauses while its re-batching has used up this budget. Default: no limit. */
+  /** A segment pauses while its re-batching has used up this budget, such as a `RateBudget`. Default: no limit. */
   readonly budget?: RebatchBudget | undefined;
   /** The limit for one request, as for `replicateTopic`. Default 2.5 MiB. */
   readonly maxRequestBytes?: number | undefined;

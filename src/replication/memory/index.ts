@@ -1,0 +1,7 @@
+export {
+  MemoryBroker,
+  type MemoryBrokerOptions,
+  type MemoryBrokerTopicOptions,
+  type MemoryDelivery,
+} from './broker.js';
+export type { HashedMemoryMessage, MemoryBatch, MemoryMessage } from './format.js';

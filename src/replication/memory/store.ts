@@ -1,0 +1,50 @@
+/** The topics of a `MemoryBroker`. */
+import type { Now } from '../options.js';
+import type { ClusterStore, TopicReads } from '../store.js';
+import type { MemoryBatch } from './format.js';
+import { TopicInMemory } from './topic.js';
+
+export class StoreInMemory implements ClusterStore<MemoryBatch> {
+  readonly #topics = new Map<string, TopicInMemory>();
+  #state: string | undefined;
+  #lastTurn: Promise<unknown> = Promise.resolve();
+
+  constructor(private readonly now: Now) {}
+
+  /** The topic as its last transaction has left it. */
+  committed(name: string): TopicInMemory {
+    return this.#topics.get(name) ?? new TopicInMemory(this.now);
+  }
+
+  async listTopics(): Promise<string[]> {
+    return [...this.#topics.keys()].filter((name) => this.committed(name).layout !== undefined);
+  }
+
+  topic(name: string): TopicReads<MemoryBatch> {
+    return {
+      facts: () => this.committed(name).facts(),
+      read: (segmentId, after, limit) => this.committed(name).read(segmentId, after, limit),
+      get: (key) => this.committed(name).get(key),
+    };
+  }
+
+  /** Transactions take turns. Each works on a draft, so a transaction that throws leaves nothing. */
+  transaction<Result>(name: string, work: (topic: TopicInMemory) => Promise<Result>): Promise<Result> {
+    const turn = this.#lastTurn.then(async () => {
+      const draft = this.committed(name).draft();
+      const result = await work(draft);
+      this.#topics.set(name, draft);
+      return result;
+    });
+    this.#lastTurn = turn.catch(() => undefined);
+    return turn;
+  }
+
+  async loadState(): Promise<string | undefined> {
+    return this.#state;
+  }
+
+  async saveState(text: string): Promise<void> {
+    this.#state = text;
+  }
+}
