@@ -1,7 +1,7 @@
 /**
  * Checks every way to install the package: from a git URL, and from `npm pack` in a fresh clone, each into a project and with
- * `-g`. The repository is a copy of the working tree outside the checkout. Each installation must run the program, and replicate
- * with the library.
+ * `-g`. The repository is a copy of the working tree outside the checkout. Each installation must run the program, the first
+ * example of its README, and the supervisor.
  */
 import { exec } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,17 +9,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import ts from 'typescript';
+import { checkReadmeExample } from './readme-example.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { name, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const scratch = mkdtempSync(join(tmpdir(), `${name}-installs-`));
 const repository = join(scratch, 'repository');
 const gitUrl = `git+${pathToFileURL(repository)}`;
-const example = ts.transpile(readFileSync(join(root, 'examples/first-steps/main.ts'), 'utf8'), {
-  target: ts.ScriptTarget.ES2022,
-  module: ts.ModuleKind.ES2022,
-});
 
 // A user's shell has neither the tools of the checkout on its path, nor the variables that describe a running npm script.
 const PATH = process.env.PATH.split(':').filter((folder) => !folder.includes('node_modules'));
@@ -86,8 +82,9 @@ async function checkInstalled(way, home, bin) {
   };
   expect('the program does not print its version', (await run(home, `"${join(bin, name)}" --version`)) === version);
   expect('the types are missing', existsSync(join(home, 'node_modules', name, 'dist/index.d.ts')));
-  writeFileSync(join(home, 'example.mjs'), example);
-  const printed = await run(home, `"${process.execPath}" example.mjs`);
-  expect(`the first example has printed "${printed}"`, printed === 'hello from east');
-  console.log(`${way}: the program runs, and the library replicates`);
+  checkReadmeExample(home);
+  cpSync(join(home, 'node_modules', name, 'examples/first-steps/main.ts'), join(home, 'supervisor.mts'));
+  const printed = await run(home, `"${process.execPath}" supervisor.mts`);
+  expect(`the example of the supervisor has printed "${printed}"`, printed === 'hello from east');
+  console.log(`${way}: the program, the README's first example and the supervisor run`);
 }

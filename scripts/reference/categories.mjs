@@ -9,7 +9,9 @@ export const MAIN = {
   'isthmus/re-batcher': words('planParts rebatch Part'),
   'isthmus/dedup-keys': words('producerKey SourcePosition DedupWindow'),
   'isthmus/merge-rule': words('nextShape ColdMarks'),
-  'isthmus/replication': words('replicateCluster ClusterStore ClusterReplication createReceiver nextPosition'),
+  'isthmus/replication': words(
+    'replicateCluster ClusterStore ClusterReplication createReceiver nextPosition MemoryBroker',
+  ),
   'isthmus/send-queue': words('replicateTopic describeSegments copiesBySegment admitCopies inheritedWindows SendQueue'),
   'isthmus/forwarding': words('forwardTopic admitSpans forwardLog admitSpan createForwarder admitOffer inheritWindows'),
   isthmus: words('createSupervisor Supervisor BrokerStorage createReplicator createLayoutController IsthmusError'),
@@ -21,7 +23,9 @@ export const MAIN = {
   'isthmus/adapters/memory': words('memoryStorage MemoryTopic'),
   'isthmus/adapters/postgres': words('openPostgresDestination openPostgresStorage'),
   'isthmus/adapters/pulsar': words('pulsarCluster PulsarClusterOptions oauth2Token'),
-  'isthmus/testing': words('testJoinLattice testFitChecks testReBatcher testDedupKeys testMergeRule testBrokerStorage'),
+  'isthmus/testing': words(
+    'testBroker testJoinLattice testFitChecks testReBatcher testDedupKeys testMergeRule testBrokerStorage',
+  ),
   'isthmus/simulator': words('testHost'),
   'isthmus/https-sender': words('createHttpsSender HttpsSender HttpsSenderOptions'),
   'isthmus/https-sender/testing': words('startFakeTarget FakeTarget'),
