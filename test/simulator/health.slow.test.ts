@@ -191,6 +191,11 @@ it('entries that have expired before the first start are no loss', async () => {
   expect([world.missing().length, supervisor.status().problems]).toEqual([20, []]);
 });
 
+/**
+ * Condition: An entry expires on the source while a read has it, and a dispatch rate throttles that read.
+ * Result: The age of the backlog is counted in entries. So for each such entry, the status can call one waiting
+ * message replicated, until that message arrives.
+ */
 it.each([
   ['is copied', 1041100002, 6],
   ['is reported as lost', 1620310114, 60],

@@ -1,4 +1,4 @@
-/** Each known fault still shows, and its judge names it. If one no longer shows, remove it here, in `known-faults.ts` and in the manual. */
+/** Each known fault still shows, and its judge names it. If one no longer shows, remove it here and in `known-faults.ts`. */
 import { expect, it } from 'vitest';
 import { buildStandbyWorlds, type Worlds } from './command-line.js';
 import { apartFromKnown, KNOWN_FAULTS, type KnownFault } from './known-faults.js';

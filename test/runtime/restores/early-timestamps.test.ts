@@ -26,6 +26,11 @@ describe.each(['window', 'readBack'] as const)('with dedup by %s', (dedup) => {
     expect([stage.copies, stage.losses]).toEqual([[0, 1, 2], []]);
   });
 
+  /**
+   * Condition: The destination and its cursors are restored to before the first copy of a first segment. Both the
+   * first and the last acknowledged message of that segment have a publish time before its creation.
+   * Result: The messages count as leftovers of a deleted topic. They are reported as lost, and not sent again.
+   */
   it('the messages count as leftovers and are reported as lost if the first and the last are older than their topic', async () => {
     const stage = await restoredAfter(dedup, [true, true]);
     expect([stage.copies, stage.losses.length]).toEqual([[], 1]);

@@ -1,16 +1,51 @@
 /**
  * The faults of the product that a world with restores can meet, each with its whole condition. A run counts the worlds that meet one,
- * and goes on. Anything else fails the run. `docs/internals/restores.md` describes these faults.
+ * and goes on. Anything else fails the run.
+ *
+ * Most of them need a chunked message that is incomplete on the destination. That message holds back the cursor as well as the
+ * watermark, so no new evidence is stored meanwhile.
  */
 import type { RemoteSupport } from '../../../src/ports/index.js';
 
-/** The names under which a run counts them. The last four are losses without a report, whose conditions are in `named-losses.ts`. */
+/** The names under which a run counts them. The last three are losses without a report, whose conditions are in `named-losses.ts`. */
 export const KNOWN_FAULTS = {
+  /**
+   * Condition: The destination has windows. A message is written within a chunked message. The source is then
+   * restored, which renames the producer, and after that the destination is restored.
+   * Result: That message is stored twice.
+   */
   underEarlierName: 'known fault: hidden copies through several restores',
+  /**
+   * Condition: The destination has windows, and the source does not keep the cursors. A cursor has gone back for a
+   * restore of the destination. The source is restored before that cursor has caught up, which a chunked message or a
+   * stopped process can delay.
+   * Result: The messages after the cursor are stored twice.
+   */
   rewoundCursor: 'known fault: a source that is restored while a restored remote heals',
+  /**
+   * Condition: The destination has windows. It merges segments while a chunked message is incomplete, and then prunes.
+   * Result: A restore is reported that did not happen. If the source was restored before, the messages within the
+   * chunked message can be stored twice.
+   */
   looksRestored: 'known fault: a healthy remote looks restored',
+  /**
+   * Condition: The destination has windows, and a chunked message is incomplete or was given up. The destination is
+   * restored, and prunes within a minute, which the manual forbids.
+   * Result: A possible loss is reported although the floors could be checked.
+   */
   earlyPruning: 'known fault: a pruning right after a restore amid chunks',
+  /**
+   * Condition: The destination is read back, keeps the cursors, and has pruned a segment. A chunked message is
+   * incomplete at its restore, or was at the time of its backup.
+   * Result: The search for the last copy finds none, so the messages of the pruned segment are stored twice.
+   */
   unmovedCursor: 'known fault: a cursor that has not moved',
+  /**
+   * Condition: The destination has windows, and has pruned a segment with copies within a chunked message that was
+   * given up. A restore removes those copies. The destination then reuses the ids of the undone segments, and prunes
+   * them within a minute, which the manual forbids.
+   * Result: The copies stay missing without a report. The manual lists this case.
+   */
   hidden: 'known fault, without a report: pruned copies within a chunked message, and a pruning right after a restore',
   always: 'known fault, without a report: lost copies from between two restores of the source',
   deleted: 'known fault, without a report: deleted messages at reused positions',
