@@ -17,15 +17,21 @@ it('the changelog has each release and the version of the package, the newest fi
   expect([...sections.keys()]).toEqual(versions.toReversed());
 });
 
+it.each(versions)('the changelog of %s begins with a summary', (version) => {
+  expect(sections.get(version)?.trimStart()).toMatch(/^[^#|-]/);
+});
+
 describe.each(upgrades)('the changelog of $version', ({ version, before }) => {
   const text = sections.get(version) ?? '';
 
   it.each([
     ['Library', `Upgrading the library from ${before}`, `Rollback of the library to ${before}`],
     ['Program', `Upgrading from ${before}`, `Rollback to ${before}`],
-  ])('the part %s has each heading once, with a text under it', (part, upgrading, rollback) => {
+  ])('the part %s has its headings once and in order, each with a text', (part, upgrading, rollback) => {
     const partText = sectionsOf(text, '###').get(part) ?? '';
-    const headings = ['Breaking', 'Data safety', 'New', 'Fixed', upgrading, rollback];
+    const all = ['Breaking', 'Data safety', 'New', 'Fixed', upgrading, rollback];
+    // An old version keeps only what somebody who upgrades must know.
+    const headings = version === current ? all : all.filter((heading) => heading !== 'New' && heading !== 'Fixed');
     expect(partText.match(/(?<=^#### ).+/gm)).toEqual(headings);
     expect(headings.filter((heading) => !sectionsOf(partText, '####').get(heading))).toEqual([]);
   });
