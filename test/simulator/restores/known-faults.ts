@@ -44,7 +44,7 @@ export const KNOWN_FAULTS = {
    * Condition: The destination has windows, and has pruned a segment with copies within a chunked message that was
    * given up. A restore removes those copies. The destination then reuses the ids of the undone segments, and prunes
    * them within a minute, which the manual forbids.
-   * Result: The copies stay missing without a report. The manual lists this case.
+   * Result: The copies stay missing without a report. The manual warns of it.
    */
   hidden: 'known fault, without a report: pruned copies within a chunked message, and a pruning right after a restore',
   always: 'known fault, without a report: lost copies from between two restores of the source',
