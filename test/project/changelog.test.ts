@@ -30,7 +30,7 @@ describe.each(upgrades)('the changelog of $version', ({ version, before }) => {
   ])('the part %s has its headings once and in order, each with a text', (part, upgrading, rollback) => {
     const partText = sectionsOf(text, '###').get(part) ?? '';
     const all = ['Breaking', 'Data safety', 'New', 'Fixed', upgrading, rollback];
-    // An old version keeps only what somebody who upgrades must know.
+    // An old version keeps only the parts that matter for an upgrade.
     const headings = version === current ? all : all.filter((heading) => heading !== 'New' && heading !== 'Fixed');
     expect(partText.match(/(?<=^#### ).+/gm)).toEqual(headings);
     expect(headings.filter((heading) => !sectionsOf(partText, '####').get(heading))).toEqual([]);

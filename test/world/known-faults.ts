@@ -13,7 +13,7 @@ export const KNOWN_FAULTS = {
     'a new segment has inherited a pin that was deleted during the seal, and keeps it while the topic sleeps',
   /**
    * Condition: A replicator finds a change of ledger that could hide deleted entries, and its overloaded source does
-   * not tell its limits for 30 s.
+   * not report its limits for 30 s.
    * Result: The status shows `messagesMaybeLost` until an operator accepts it, although nothing is lost.
    */
   unreadLimits:

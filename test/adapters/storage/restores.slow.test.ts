@@ -1,5 +1,6 @@
 /**
  * Simulates one restore of either cluster, between sends, splits, restarts and prunings, with default options.
+ * It excuses no duplicate, and a loss only with a report and for a backup that is older than `maxReplicaLagMs`.
  * `RESTORE_SEEDS=FIRST,COUNT` chooses other seeds.
  */
 import { expect, it } from 'vitest';
