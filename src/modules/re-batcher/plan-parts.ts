@@ -84,10 +84,12 @@ function partsOf<Message>(
   const parts: PlannedPart<Message>[] = [];
   for (const portion of portions) {
     shrink(portion, bucketHashes, ({ segment, rectangle, part, indexes }) => {
-      const chosen: Message[] = [];
+      const chosen = new Array<Message>(indexes.length);
       let lowestHash = RING_END;
-      for (const i of indexes) {
-        chosen.push(messages[i] as Message);
+      // An index is much faster than `for of` on a typed array.
+      for (let at = 0; at < chosen.length; at++) {
+        const i = indexes[at] as number;
+        chosen[at] = messages[i] as Message;
         lowestHash = Math.min(lowestHash, bucketHashes[i] as number);
       }
       if (options.isTooLarge?.(chosen)) return 'are too large for one part, and cannot be divided';

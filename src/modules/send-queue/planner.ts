@@ -2,7 +2,6 @@
 import { type DedupFloor, DedupWindow, type Offer } from '../dedup-keys/index.js';
 import { comparePositions, isSameEntry, type SourcePosition } from '../entry/index.js';
 import { checkList, IsthmusError, isRecord, show } from '../errors.js';
-import { checkFit } from '../fit-checks/index.js';
 import {
   ANY_BUCKET,
   fitInto,
@@ -17,6 +16,7 @@ import {
   contains,
   coverTogether,
   equalRanges,
+  FULL_RANGE,
   type HashRange,
   isRingHash,
   overlaps,
@@ -37,6 +37,8 @@ export interface Source<Data, Message> {
   readonly division: OptionalDivision<Data> | undefined;
 }
 
+const NOTHING_STORED: readonly Rectangle[] = [];
+
 /** A planner must get every unconfirmed batch, in order. Its first offer to a segment follows the last copy that the segment must have. */
 export class Planner<Data, Message extends MessageHashes> {
   readonly #source: Source<Data, Message>;
@@ -45,8 +47,8 @@ export class Planner<Data, Message extends MessageHashes> {
   #progress: readonly DedupFloor[];
   /** The position of the last offer to each segment. */
   readonly #previous = new Map<number, SourcePosition | undefined>();
-  /** The segment that takes the verbatim copies. */
-  #cover: Segment | undefined;
+  /** The segment that covers the source segment, and so takes the verbatim copies. */
+  readonly #cover: Segment | undefined;
 
   /** `previousOf` is called only if all segments are valid. */
   constructor(
@@ -56,6 +58,7 @@ export class Planner<Data, Message extends MessageHashes> {
   ) {
     this.#source = source;
     this.#layout = layoutOf(segments);
+    this.#cover = routesOf(this.#layout).cover(sourceOfRange(source.range));
     const shown = segments.filter(({ range }) => overlaps(range, source.range)).map((one) => shownOf(one, source));
     this.#progress = shown
       .flatMap(({ range, watermark, floors }) => (watermark === undefined ? floors : [{ range, watermark }, ...floors]))
@@ -64,15 +67,12 @@ export class Planner<Data, Message extends MessageHashes> {
   }
 
   /** Returns no copy if the destination has the whole batch. After an error, the same batch can be planned again. */
-  plan({ position, data, stamp, mustRebatch }: QueuedBatch<Data>): CopyToSend<Data, Message>[] {
+  plan({ position, data, stamp = ANY_BUCKET, mustRebatch }: QueuedBatch<Data>): CopyToSend<Data, Message>[] {
     const { producer, range } = this.#source;
-    this.#progress = this.#progress.filter(
-      ({ watermark }) => isSameEntry(position, watermark) || comparePositions(position, watermark) < 0,
-    );
-    const done = this.#progress.map((progress) => storedHashes(progress, position));
+    const done = this.#storedOf(position);
     if (isWhole(done, range)) return [];
 
-    const fit = checkFit(range, this.#layout, stamp);
+    const fit = fitInto(this.#cover, stamp);
     if (fit.kind !== 'verbatim' || done.length > 0 || mustRebatch) {
       return this.#copiesOf(position, this.#partsOf(this.#decode(data), done));
     }
@@ -85,14 +85,22 @@ export class Planner<Data, Message extends MessageHashes> {
 
   /** Call it after a verbatim copy. True if `plan` would give this later batch a verbatim copy too, which is for the same segment. */
   canFollow({ data, stamp = ANY_BUCKET, mustRebatch }: QueuedBatch<Data>): boolean {
-    const { range, division } = this.#source;
-    this.#cover ??= routesOf(this.#layout).cover(sourceOfRange(range));
+    const { division } = this.#source;
     return !mustRebatch && fitInto(this.#cover, stamp).kind === 'verbatim' && !division?.isWanted(data);
   }
 
   /** Takes the last batch that has followed a verbatim copy. */
   takeRunEnd(segmentId: number, position: SourcePosition): void {
     this.#previous.set(segmentId, position);
+  }
+
+  /** The hashes of this batch that the destination has. It forgets the watermarks before the batch. */
+  #storedOf(position: SourcePosition): readonly Rectangle[] {
+    if (this.#progress.length === 0) return NOTHING_STORED;
+    this.#progress = this.#progress.filter(
+      ({ watermark }) => isSameEntry(position, watermark) || comparePositions(position, watermark) < 0,
+    );
+    return this.#progress.map((progress) => storedHashes(progress, position));
   }
 
   #decode(data: Data): readonly Message[] {
@@ -124,10 +132,13 @@ export class Planner<Data, Message extends MessageHashes> {
     }
   }
 
-  #copiesOf(position: SourcePosition, parts: readonly PlannedPart<Message>[]): CopyToSend<Data, Message>[] {
+  #copiesOf(
+    { ledgerId, entryId }: SourcePosition,
+    parts: readonly PlannedPart<Message>[],
+  ): CopyToSend<Data, Message>[] {
     const { producer } = this.#source;
     return parts.map(({ segmentId, part, lowestHash, messages }) => {
-      const offer = this.#nextOffer(segmentId, Object.freeze({ ...position, part }), lowestHash);
+      const offer = this.#nextOffer(segmentId, Object.freeze({ ledgerId, entryId, part }), lowestHash);
       return { kind: 'part', segmentId, producer, offer, messages };
     });
   }
@@ -189,6 +200,7 @@ function isWhole(done: readonly Rectangle[], sourceRange: HashRange): boolean {
 /** A merge ignores parents outside the source range, so a message for such a segment could be lost. */
 function checkMessages(messages: readonly MessageHashes[], sourceRange: HashRange): void {
   checkList('the result of decode', messages);
+  if (equalRanges(sourceRange, FULL_RANGE)) return;
   const i = messages.findIndex((message) => {
     return isRingHash(message?.segmentHash) && !contains(sourceRange, message.segmentHash);
   });

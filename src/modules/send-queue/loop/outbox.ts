@@ -37,6 +37,12 @@ export interface OutgoingRequest<Data> {
   readonly bytes: number;
 }
 
+/** A copy that has no place in a request yet. */
+interface PlannedCopy<Data> extends Omit<Outgoing<Data>, 'batches' | 'slots'> {
+  readonly batch: RunBatch<Data>;
+  readonly slot: Slot<RunBatch<Data>>;
+}
+
 /** The error of a view or a batch that could not be planned. */
 export interface Blockage {
   readonly cause: unknown;
@@ -48,7 +54,7 @@ export class Outbox<Data, Message extends MessageHashes> {
   blockage: Blockage | undefined;
   readonly #targets: ReadonlyMap<number, Target>;
   /** The copies that did not fit into the last request. */
-  readonly #planned = new Fifo<Outgoing<Data>>();
+  readonly #planned = new Fifo<PlannedCopy<Data>>();
 
   /** Starts the queue again. Throws if the view does not suit it. */
   constructor(
@@ -78,20 +84,22 @@ export class Outbox<Data, Message extends MessageHashes> {
     for (;;) {
       if (this.#planned.size === 0) this.#planBatch();
       const next = this.#planned.first;
-      if (next === undefined || !takeIfFits(firstOf(next))) return count === 0 ? undefined : { runs, count, bytes };
+      if (next === undefined || !takeIfFits(next.batch)) return count === 0 ? undefined : { runs, count, bytes };
       this.#planned.shift();
-      const last = lastRuns.get(next.target);
-      if (next.kind === 'part' && last?.kind === 'part') {
-        last.batches.push(...next.batches);
-        last.slots.push(...next.slots);
+      const { kind, target, offer, batch, slot } = next;
+      const last = lastRuns.get(target);
+      if (kind === 'part' && last?.kind === 'part') {
+        last.batches.push(batch);
+        last.slots.push(slot);
         continue;
       }
-      runs.push(next);
-      lastRuns.set(next.target, next);
-      if (next.kind !== 'verbatim') continue;
-      this.queue.extend(next.slots, next.target.segmentId, ({ data }) => {
+      const run = { kind, target, offer, batches: [batch], slots: [slot] };
+      runs.push(run);
+      lastRuns.set(target, run);
+      if (kind !== 'verbatim') continue;
+      this.queue.extend(run.slots, target.segmentId, ({ data }) => {
         const fits = takeIfFits(data);
-        if (fits) next.batches.push(data);
+        if (fits) run.batches.push(data);
         return fits;
       });
     }
@@ -112,7 +120,7 @@ export class Outbox<Data, Message extends MessageHashes> {
       const { kind, segmentId, offer } = copy;
       const batch = kind === 'verbatim' ? copy.data : this.#partOf(copy);
       const target = this.#targets.get(segmentId) as Target;
-      this.#planned.push({ kind, target, offer, batches: [batch], slots: [planned.slot] });
+      this.#planned.push({ kind, target, offer, batch, slot: planned.slot });
       if (kind === 'verbatim') continue;
       cost.bytes += batch.bytes;
       cost.messages += copy.messages.length;
@@ -150,8 +158,4 @@ export function answersTo<Data>(request: OutgoingRequest<Data>, response: readon
   if (count === request.count && byRun.every(isComplete)) return byRun;
   const rule = `must have one answer of admitCopies for each of the ${request.count} copies`;
   throw new IsthmusError('invalidArgument', `the response is ${show(response)}: ${rule}`);
-}
-
-function firstOf<Data>({ batches }: Outgoing<Data>): RunBatch<Data> {
-  return batches[0] as RunBatch<Data>;
 }

@@ -13,7 +13,7 @@ export interface Encoded<Data> {
 
 export class Parts<Data, Message extends MessageHashes> {
   /** The queue asks for the size of each part before it returns that part, so each part is encoded only once. */
-  readonly #encoded = new Map<readonly Message[], Encoded<Data>>();
+  #encoded = new Map<readonly Message[], Encoded<Data>>();
 
   constructor(
     private readonly shared: Shared<Data, Message>,
@@ -42,6 +42,8 @@ export class Parts<Data, Message extends MessageHashes> {
 
   /** Call it before each batch. */
   forget(): void {
-    if (this.#encoded.size > 0) this.#encoded.clear();
+    // After `clear`, the old table of a map still refers to its keys and to the next table. Once the garbage collector has moved one
+    // table to the old generation, the messages of all later batches would follow it there.
+    if (this.#encoded.size > 0) this.#encoded = new Map();
   }
 }
