@@ -72,6 +72,22 @@ describe('replicateCluster', () => {
     expect(west.store.factsOf('local')).toBeUndefined();
   });
 
+  it('copies a burst of new topics without waiting for a second list of the topics', async () => {
+    const { east, west, pass } = newStage(['east', 'west']);
+    const names = ['orders', 'payments', 'returns'];
+    // This store answers without I/O, so its list is from the moment of the call.
+    east.store.listTopics = async () => names.filter((name) => east.store.factsOf(name) !== undefined);
+    east.start();
+    await pass(1_500);
+    for (const name of names) {
+      east.create(name);
+      east.produce(name, 'a');
+    }
+    await pass(0);
+
+    expect(names.map((name) => west.store.data(name))).toEqual([['a'], ['a'], ['a']]);
+  });
+
   it('re-batches for a peer with another layout, and counts both paths', async () => {
     const { east, west, pass } = newStage(['east', 'west'], { without: ['saveLayout'] });
     east.create('orders');

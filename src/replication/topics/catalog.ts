@@ -80,10 +80,17 @@ export class Catalog<Data, Message extends MessageHashes> implements TopicOwner<
     this.#listIfDue();
   }
 
-  /** Only the list says whether a topic is to be replicated, so an unknown name needs a new list. */
+  /**
+   * Only the list says whether a topic is to be replicated, so an unknown name needs a new list. It is read after the running code.
+   * Otherwise it would have only the first topic of a burst, and the others would wait for the pause between two lists.
+   */
   listSoon(): void {
+    if (this.#isListWanted) return;
     this.#isListWanted = true;
-    this.#listIfDue();
+    this.context.clock.start(async () => {
+      await undefined;
+      this.#listIfDue();
+    });
   }
 
   /** Resolves after a list that is read from now on. */
