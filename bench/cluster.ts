@@ -1,5 +1,6 @@
-/** `replicateCluster` with default options, on stores in memory: three loads beside their goals, and its CPU time for a batch. */
+/** `replicateCluster` with default options, on stores in memory: three loads beside their goals, and its CPU time for a batch and for each call. */
 import { backlogRows } from './cluster/backlog.js';
+import { featureRows } from './cluster/features.js';
 import { idleRows } from './cluster/idle.js';
 import { outageRows } from './cluster/outage.js';
 import { quietRows } from './cluster/quiet.js';
@@ -9,4 +10,5 @@ export const clusterSuites = {
   clusterOutage: outageRows,
   clusterQuiet: quietRows,
   clusterBacklog: backlogRows,
+  clusterFeatures: featureRows,
 };
