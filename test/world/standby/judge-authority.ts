@@ -2,7 +2,7 @@
 
 import type { Broker } from '../broker/broker.js';
 import type { Entry } from '../broker/disk.js';
-import { ledgerOf } from '../broker/position.js';
+import { ledgerOf, positionAt } from '../broker/position.js';
 import { cursorName } from '../broker/replicator.js';
 import type { Topic } from '../broker/topic.js';
 import { BILLING } from '../plan/mix.js';
@@ -65,11 +65,21 @@ function showsLoss(sender: Topic | undefined, to: string, entry: Entry, isMirror
   const cursor = sender.stored.cursors.get(cursorName(to));
   if (cursor === undefined || entry.publishedAtMs < (cursor.createdAtMs ?? 0)) return true;
   const replicator = sender.replication.replicators.get(to);
-  if (!isMirrorsOwn || replicator === undefined || entry.publishedAtMs <= replicator.startedAtMs) return false;
+  if (!isMirrorsOwn || replicator === undefined) return false;
+  if (entry.publishedAtMs <= replicator.startedAtMs && !followsCount(sender, entry)) return false;
   // Each retry and each marker counts as a send, and so can hide a dropped message.
   const { sent } = replicator;
   const hasMarkers = Boolean(sender.stored.replicated?.size);
   return !sent.includes(entry.position) && new Set(sent).size === sent.length && !hasMarkers;
+}
+
+/** True if isthmus has stored a count of sends with the mirror, and the entry came after that count. */
+function followsCount({ stored }: Topic, { position }: Entry): boolean {
+  const properties: { 'isthmus.sends'?: string } = stored.subscriptionProperties?.get(BILLING) ?? {};
+  const count = properties['isthmus.sends'];
+  if (count === undefined) return false;
+  const { ledgerId, entries } = JSON.parse(count);
+  return position >= positionAt(Number(ledgerId), Number(entries));
 }
 
 /**

@@ -66,7 +66,7 @@ async function sendersOf({ from, to }: Ends, ids: readonly number[]): Promise<Re
 }
 
 /**
- * Keeps a recent count of sends with each mirror whose cluster has producers, so that the next process can check the sends since then.
+ * Keeps a recent count of sends with each mirror, so that the next process can check the sends since then.
  * A count replaces the stored one only when all messages before it are judged, because it says nothing about them.
  */
 export class SendCounts {
@@ -92,12 +92,16 @@ export class SendCounts {
     }
   }
 
-  /** A count is useless once its ledger is deleted, because only the ledgers show whether the topic was loaded again. */
+  /**
+   * Only the ledger of a count shows for sure whether the topic was loaded again, so a new ledger needs a new count. A count of 0 stays
+   * right after a load.
+   */
   private isOutdated({ name, partition, lastOwn }: Progress): boolean {
     const { from, to } = this.ends;
     const stored = to.of(name).statistics.get(partition)?.sendCount;
-    if (stored?.to !== from.cluster) return lastOwn !== undefined;
-    return isAfter(lastOwn, endOfCount(stored)) || stored.ledgerId !== to.partitions?.get(partition)?.newestLedger;
+    if (stored?.to !== from.cluster) return true;
+    const hasNewLedger = stored.ledgerId !== to.partitions?.get(partition)?.newestLedger;
+    return isAfter(lastOwn, endOfCount(stored)) || (hasNewLedger && stored.sends > 0);
   }
 
   /** Returns the counts that go on waiting. */

@@ -17,17 +17,21 @@ function replicateTo(site: Site, ...replication: string[]): void {
 async function consumeAndDelete(site: Site): Promise<void> {
   await wait(15);
   site.consume();
+  deleteLedgers(site);
+}
+
+function deleteLedgers(site: Site): void {
   for (const partition of site.partitions) {
     partition.roll();
     partition.trim();
   }
 }
 
-/** isthmus has synced some messages of the standby's producers, and is down. */
-async function beginOutage({ east, west, run }: Stage): Promise<void> {
+/** isthmus has synced some messages, by default of the standby's producers, and is down. */
+async function beginOutage({ east, west, run }: Stage, producer = west): Promise<void> {
   const program = run({ active: 'east' });
   east.connect();
-  west.publish('first', 50);
+  producer.publish('first', 50);
   await wait(2);
   east.consume();
   await wait(80);
@@ -42,14 +46,29 @@ async function switchOffFor(count: number, site: Site, ...others: string[]): Pro
   replicateTo(site, site.broker.name, 'east', ...others);
 }
 
-async function clearBacklogOf(count: number, { west, network }: Stage): Promise<void> {
+/** Returns the function that ends the cut. */
+async function cutRoute(network: Stage['network']): Promise<() => void> {
   const route = routeBetween(network, 'west', 'east');
   route.cut(true);
   const unblock = route.block();
   await wait(2);
+  return unblock;
+}
+
+async function clearBacklogOf(count: number, { west, network }: Stage): Promise<void> {
+  const unblock = await cutRoute(network);
   west.publish('lost', count);
   west.partitions[0]?.subscriptions.get(cursorName('east'))?.clear();
   unblock();
+}
+
+/** Starts isthmus. Consumers on the active cluster end the doubt that a load of the standby has raised. */
+async function resume({ east, run }: Stage): Promise<void> {
+  run({ active: 'east' });
+  await wait(20);
+  east.publish('new', 1);
+  east.consume();
+  await wait(40);
 }
 
 const LOST = ['lost0', 'lost1', 'lost2'];
@@ -82,12 +101,45 @@ describe('after an outage of isthmus, a mirror', () => {
     // The counters end with a load, and the stored mark does not.
     await program.stop();
     west.unload();
-    run({ active: 'east' });
-    await wait(20);
-    east.publish('new', 1);
-    east.consume();
-    await wait(40);
+    await resume(stage);
     expect(west.open).toEqual(LOST);
+  });
+
+  for (const [producer, kind] of [
+    ['west', 'later'],
+    ['east', 'first'],
+  ] as const) {
+    story(`keeps ${kind} messages of its cluster that were cleared before a load reset the counter`, async (stage) => {
+      await beginOutage(stage, stage[producer]);
+      await clearBacklogOf(3, stage);
+      stage.west.unload();
+      await consumeAndDelete(stage.east);
+      await resume(stage);
+      expect(stage.west.open).toEqual(LOST);
+    });
+  }
+
+  story('keeps cleared messages although the ledger of its stored count is deleted', async (stage) => {
+    await beginOutage(stage);
+    deleteLedgers(stage.west);
+    await clearBacklogOf(3, stage);
+    await consumeAndDelete(stage.east);
+    await resume(stage);
+    expect(stage.west.open).toEqual(LOST);
+  });
+
+  story('gets the acknowledgements of a backlog that the replicator has sent after a load', async (stage) => {
+    const { east, west, network } = stage;
+    await beginOutage(stage);
+    const unblock = await cutRoute(network);
+    west.publish('waiting', 5);
+    west.unload();
+    unblock();
+    west.publish('later', 5);
+    await wait(60);
+    await consumeAndDelete(east);
+    await resume(stage);
+    expect(west.open).toEqual([]);
   });
 
   story(

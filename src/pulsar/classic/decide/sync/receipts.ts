@@ -5,7 +5,13 @@
  */
 
 import { type PositionRanges, prefixOf, withoutRanges } from '../../../../core/subscriptions/index.js';
-import { later, positionBefore, type SourcePosition } from '../../../../modules/entry/index.js';
+import {
+  isAfter,
+  later,
+  lowestPosition,
+  positionBefore,
+  type SourcePosition,
+} from '../../../../modules/entry/index.js';
 import { upTo } from './balance.js';
 import { isLoadedSince } from './cursor-history.js';
 import { allBefore, type ClassicSide, entriesIn, isMeantFor, type Reading, readRanges } from './twins.js';
@@ -69,14 +75,35 @@ interface Passage {
   readonly passed: SourcePosition | undefined;
 }
 
-/** True if the standby's replicator has passed more of the standby's own messages than it has sent. */
-export function* hasPassedUnsent(
+/** Returns the position up to which the counter of the standby's replicator does not vouch for the standby's own messages. */
+export function* lastUncounted(
+  standby: ClassicSide,
+  passage: Passage,
+  { sender, earlier }: Receipts,
+): Reading<SourcePosition | undefined> {
+  if (sender === undefined || !Number.isFinite(sender.added)) return undefined;
+  const { to, first, passed } = passage;
+  const stored = earlier?.to === to ? earlier : undefined;
+  const exceeds = (after: SourcePosition | undefined, sends: number) => hasMoreOwn(standby, passage, after, sends);
+  if (stored !== undefined && continuesCount(sender, stored))
+    return (yield* exceeds(endOfCount(stored), sender.sends - stored.sends)) ? passed : undefined;
+  const beforeLoad = sender.ledgers.findLast(({ ledgerId }) => !isLoadedSince(ledgerId, sender));
+  if (yield* exceeds(beforeLoad, sender.sends)) return passed;
+  // Before its first count, a mirror can have a long history, for which no counter could vouch.
+  if (stored === undefined) return undefined;
+  // The load has reset the counter. So an earlier entry has a receipt only if the replicator has sent it after the load.
+  const after = later(endOfCount(stored), positionBefore(first));
+  if (!isAfter(beforeLoad, after)) return undefined;
+  return (yield* exceeds(after, sender.sends)) ? lowestPosition([beforeLoad, passed]) : undefined;
+}
+
+/** True if the standby's replicator has passed more than `sends` of the standby's own messages after a position. */
+function* hasMoreOwn(
   standby: ClassicSide,
   { to, first, passed }: Passage,
-  { sender, earlier }: Receipts,
+  after: SourcePosition | undefined,
+  sends: number,
 ): Reading<boolean> {
-  if (sender === undefined || !Number.isFinite(sender.added)) return false;
-  const { after, sends } = sendsSince(sender, earlier?.to === to ? earlier : undefined);
   const start = later(after, prefixOf(allBefore(standby, first, MAX_EARLIER_ENTRIES)));
   const ranges = withoutRanges(upTo(passed), upTo(start));
   if (entriesIn(standby, ranges) <= sends) return false;
@@ -88,10 +115,8 @@ export function* hasPassedUnsent(
   return own > sends;
 }
 
-/** Returns a position, and a number that includes each send of a later entry. A count from before the last load is useless. */
-function sendsSince(sender: Sender, earlier: SendCount | undefined) {
-  if (earlier !== undefined && isLoadedSince(earlier.ledgerId, sender))
-    return { after: endOfCount(earlier), sends: sender.sends - earlier.sends };
-  const beforeLoad = sender.ledgers.findLast(({ ledgerId }) => !isLoadedSince(ledgerId, sender));
-  return { after: beforeLoad, sends: sender.sends };
+/** If the ledger of the count is deleted, the broker shows only that it has loaded the topic before some deleted entries. */
+function continuesCount(sender: Sender, earlier: SendCount): boolean {
+  const listed = sender.ledgers.reduce((sum, { entryId }) => sum + Number(entryId) + 1, 0);
+  return isLoadedSince(earlier.ledgerId, sender) || (sender.added > listed + 1 && sender.sends >= earlier.sends);
 }

@@ -21,7 +21,7 @@ import { hasPassedOpen } from './backlogs.js';
 import { type Cut, cutOf, surplusOf } from './balance.js';
 import { TwinEvidence } from './evidence.js';
 import { type Judge, StandbyPass } from './pass.js';
-import { hasPassedUnsent, lastBeforeReplicator, type Receipts } from './receipts.js';
+import { lastBeforeReplicator, lastUncounted, type Receipts } from './receipts.js';
 import {
   type ClassicSide,
   type ClassicSource,
@@ -154,7 +154,7 @@ export class ClassicTransfer {
     const first = firstIn(destination, ranges);
     if (first === undefined) return this;
     const passage = { to: source.cluster, first, passed: source.sent.get(destination.cluster) };
-    const unsent = (yield* hasPassedUnsent(destination, passage, receipts)) ? passage.passed : undefined;
+    const unsent = yield* lastUncounted(destination, passage, receipts);
     const lost = later(unsent, yield* lastBeforeReplicator(destination, ranges, receipts.sinceMs));
     if (!hasReached(lost, first)) return this;
     const doubting = new ClassicTransfer(source, destination, laterMarks(this.marks, { lost }));
