@@ -88,8 +88,6 @@ export interface NamespacePolicies {
   readonly clusters: readonly string[];
   /** The message TTL of the namespace, in seconds. With 0, messages do not expire. */
   readonly messageTtlSeconds: number;
-  /** @internal The message TTLs that topics have themselves, by `tenant/namespace/topic`. */
-  readonly topicTtlSeconds?: Readonly<Record<string, number>>;
 }
 
 /** Says which topics are replicated, and how. */

@@ -5,6 +5,7 @@ import { orUndefined } from '../../../platform/index.js';
 import type { PlacedFinding } from '../../../ports/index.js';
 import { deduplicationOf } from '../topic/index.js';
 import { each } from './each.js';
+import type { OwnTtls } from './own-ttls.js';
 import { storedDirections } from './stored-directions.js';
 import type { ClusterSurvey } from './survey.js';
 
@@ -31,8 +32,8 @@ const keptMessages = (to: string): Note => ({
   remedy: `create the topic on ${to}, or list it under topics with directions: []`,
 });
 
-export async function changedDefaults(found: ClusterSurvey): Promise<readonly PlacedFinding[]> {
-  const findings = [...affected(found), ...(await renaming(found))];
+export async function changedDefaults(found: ClusterSurvey, ttls: OwnTtls): Promise<readonly PlacedFinding[]> {
+  const findings = [...affected(found, ttls), ...(await renaming(found))];
   if (findings.length === 0) return [];
   // Other checks report a state topic that cannot be read.
   const stored = await Promise.all(
@@ -41,7 +42,7 @@ export async function changedDefaults(found: ClusterSurvey): Promise<readonly Pl
   return stored.some((directions) => directions?.length) ? findings : [];
 }
 
-function affected({ selection, selected, listed, clusters }: ClusterSurvey): readonly PlacedFinding[] {
+function affected({ selection, selected, listed, clusters }: ClusterSurvey, ttls: OwnTtls): readonly PlacedFinding[] {
   const ofEntries = [...selection.topics.keys()].flatMap((topic) => {
     const { createTopics, copyAttributes } = settingsFor(selection, topic);
     return createTopics && copyAttributes === undefined ? advice({ topic }, CREATED_TOPICS) : [];
@@ -53,7 +54,7 @@ function affected({ selection, selected, listed, clusters }: ClusterSurvey): rea
     return directions
       .filter(([from]) => isOn(from))
       .flatMap(([from, to]) => {
-        const seconds = messageTtlSeconds === undefined ? timeToLiveOn(selection, from, topic) : 0;
+        const seconds = messageTtlSeconds === undefined ? timeToLiveOn(selection, ttls, from, topic) : 0;
         const isKept = isByPattern && !createTopics && clusters.has(to) && !isOn(to);
         const notes = [...(seconds > 0 ? [oldMessages(seconds)] : []), ...(isKept ? [keptMessages(to)] : [])];
         return notes.map((note) => advice({ topic, from, to }, note));
@@ -75,9 +76,9 @@ async function renaming({ selection, selected, clusters }: ClusterSurvey): Promi
   });
 }
 
-function timeToLiveOn({ policies }: Selection, cluster: string, topic: string): number {
+function timeToLiveOn({ policies }: Selection, ttls: OwnTtls, cluster: string, topic: string): number {
   const ofNamespace = policies.get(cluster)?.get(namespaceOf(topic));
-  return ofNamespace?.topicTtlSeconds?.[topic] ?? ofNamespace?.messageTtlSeconds ?? 0;
+  return ttls.get(cluster)?.get(topic) ?? ofNamespace?.messageTtlSeconds ?? 0;
 }
 
 function advice(place: PlacedFinding['place'], note: Note): PlacedFinding {

@@ -30,6 +30,7 @@ import { checkClassicTopics } from './classic.js';
 import { each } from './each.js';
 import { leftovers } from './leftovers.js';
 import { legacyFindings } from './legacy-history.js';
+import { ownTtls } from './own-ttls.js';
 import { checkNamespace, checkStatePolicies, creationRights, topicsOn } from './policies.js';
 import { scalingFindings } from './scaling.js';
 import { scalableStandbys } from './standbys.js';
@@ -78,17 +79,19 @@ export async function checkClusters(
   // Advice on a topic that cannot be used would only repeat why.
   const unusable = new Set(ofTopics.flatMap(({ code, place }) => (code === 'topicUnusable' ? place.topic : [])));
   const sound = isListed ? found.selected.filter((topic) => !unusable.has(topic)) : [];
+  const { ttls, findings: unreadTtls } = await ownTtls(found);
   const rest = [
     unlisted,
+    unreadTtls,
     moved.findings,
     classic.findings,
     ofTopics,
     await each(sound, (topic) => scalingFindings(found, topic)),
     await each(sound, (topic) => legacyFindings(found, topic)),
     await auditRetentionFindings(found, sound, moved.moves),
-    isListed ? await changedDefaults(found) : [],
+    isListed ? await changedDefaults(found, ttls) : [],
     await creationRights(selection, usable, namespaces),
-    await each(namespaces, (namespace) => checkNamespace(found, namespace)),
+    await each(namespaces, (namespace) => checkNamespace(found, namespace, ttls)),
     await each(isEmpty ? [] : usable.values(), checkStatePolicies),
     scalable?.findings ?? [],
     await scalableStandbys(found, scalable?.found),

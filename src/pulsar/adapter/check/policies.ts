@@ -25,6 +25,7 @@ import type { PulsarConnection } from '../connection/index.js';
 import { checkStateIsLocal, delayFindings, policyFindings, statePolicyFindings } from '../connection/index.js';
 import { subscriptionsOf } from '../topic/index.js';
 import { notChecked, policiesHidden } from './not-checked.js';
+import type { OwnTtls } from './own-ttls.js';
 import type { ClusterSurvey } from './survey.js';
 
 const TRANSACTIONS = {
@@ -48,7 +49,11 @@ export function topicsOn(
   );
 }
 
-export async function checkNamespace(found: ClusterSurvey, namespace: string): Promise<readonly PlacedFinding[]> {
+export async function checkNamespace(
+  found: ClusterSurvey,
+  namespace: string,
+  ttls: OwnTtls,
+): Promise<readonly PlacedFinding[]> {
   const used = [...found.clusters.values()].filter(({ name }) => topicsOn(found, namespace, name).length > 0);
   const read = await Promise.all(used.map(({ admin }) => namespaceRules(admin, namespace)));
   const rules = new Map(read.map((one, i) => [used[i]?.name, one.type === 'ok' ? one.value : undefined]));
@@ -68,7 +73,7 @@ export async function checkNamespace(found: ClusterSurvey, namespace: string): P
       ...placed('policyLimits', place, notes),
       ...placed('policyLimits', { cluster: cluster.name }, ofBrokers),
       ...uses.flatMap(({ findings }) => findings),
-      ...topics.flatMap((topic) => ownExpiry(found.selection, cluster.name, topic)),
+      ...topics.flatMap((topic) => ownExpiry(ttls, cluster.name, topic)),
     ];
   });
   return (await Promise.all([...all, ownDelays(found, namespace, used, rules)])).flat();
@@ -117,8 +122,8 @@ function unread(place: PlacedFinding['place'], what: string, failure: AdminFailu
   return isAbsent(failure) ? [] : [notChecked(place, what, failure.reason)];
 }
 
-function ownExpiry({ policies }: Selection, cluster: string, topic: string): readonly PlacedFinding[] {
-  const seconds = policies.get(cluster)?.get(namespaceOf(topic))?.topicTtlSeconds?.[topic];
+function ownExpiry(ttls: OwnTtls, cluster: string, topic: string): readonly PlacedFinding[] {
+  const seconds = ttls.get(cluster)?.get(topic);
   if (!seconds) return [];
   const [place, what] = [{ cluster, topic }, `its own policy lets messages expire after ${seconds} s`];
   const remedy = 'replication must not stand still for longer';

@@ -16,7 +16,6 @@ import {
   limitsOf,
   type PulsarAdmin,
   readNamespace,
-  scalableValues,
 } from '../admin/index.js';
 import { deletingLimits } from '../source/index.js';
 import type { PulsarConnection } from './connection.js';
@@ -36,15 +35,11 @@ export async function readPolicies(
     findings.push({ severity: 'fault', where: `cluster ${name}`, what: `${what}: ${reason}`, remedy });
   };
   for (const namespace of await namespacesOn(admin, entriesOn(selection, name), fault)) {
-    const isSelected = (topic: string) => [...selection.topics.keys()].some((entry) => matches(entry, topic));
-    const [limits, own] = await Promise.all([
-      readNamespace(admin, namespace, (...read) => ({
-        ...limitsOf(...read),
-        deleting: deletingLimits(...read).limits,
-        hiding: hidingRulesOf(...read),
-      })),
-      scalableValues(admin, namespace, 'messageTTL', isSelected),
-    ]);
+    const limits = await readNamespace(admin, namespace, (...read) => ({
+      ...limitsOf(...read),
+      deleting: deletingLimits(...read).limits,
+      hiding: hidingRulesOf(...read),
+    }));
     if (limits.type !== 'ok') {
       if (limits.type !== 'notFound') fault(`the policies of ${namespace} cannot be read`, limits);
       continue;
@@ -59,13 +54,7 @@ export async function readPolicies(
       // Omit an unreadable namespace policy, so that the last known one stays in effect. An empty one would stop replication.
       continue;
     }
-    if (own.type !== 'ok') {
-      fault(`the policies of the topics in ${namespace} cannot be read`, own);
-      continue;
-    }
-    const ttls = Array.from(own.value, ([topic, seconds]) => [topic, Math.max(0, Number(seconds))] as const);
     policies.set(namespace, {
-      ...(ttls.length > 0 && { topicTtlSeconds: Object.fromEntries(ttls) }),
       clusters: clusters === 'unknown' ? [] : clusters,
       messageTtlSeconds: ttl === 'unknown' ? 0 : ttl,
     });

@@ -1,6 +1,7 @@
 /** Pulsar 5.0.1 lacks these requests. The answers follow the source of its later versions. */
 import { expect, it } from 'vitest';
 import { defaultSettings, type Selection } from '../../../../src/core/selection/index.js';
+import { ownTtls } from '../../../../src/pulsar/adapter/check/own-ttls.js';
 import { readPolicies } from '../../../../src/pulsar/adapter/connection/index.js';
 import { PulsarAdmin } from '../../../../src/pulsar/adapter/index.js';
 import { discardRulesOf } from '../../../../src/pulsar/adapter/source/index.js';
@@ -12,9 +13,10 @@ const ANSWERS: Record<string, unknown> = {
   'topic/t/n/endless/messageTTL': 0,
 };
 
-function broker(offers: boolean) {
+function broker(offers: boolean, paths: string[]) {
   const admin = new PulsarAdmin({ urls: ['http://broker.example'] });
   admin.read = async (path, parse) => {
+    paths.push(path);
     if (path.startsWith('brokers/')) return { type: 'unauthorized', reason: 'no super-user' };
     if (path.startsWith('persistent/') || (path.startsWith('topic/') && !offers))
       return { type: 'notFound', reason: 'Not Found' };
@@ -29,16 +31,21 @@ it.each([
   [true, [3_600, 0, 60], 'the topic has a time to live of 3600 s'],
   [false, [60, 60, 60], 'the namespace has a time to live of 60 s'],
 ])("a scalable topic's own time to live applies where the broker offers one: %s", async (offers, seconds, cause) => {
-  const admin = broker(offers);
+  const paths: string[] = [];
+  const admin = broker(offers, paths);
+  const cluster = { name: 'a', admin };
   const selection: Selection = {
     clusters: new Map(),
     defaults: defaultSettings(['a', 'b']),
     topics: new Map([['t/n/*', {}]]),
     policies: new Map(),
   };
-  const policies = (await readPolicies(selection, { name: 'a', admin })).policies.get('t/n');
-  const ttlOf = (name: string) => policies?.topicTtlSeconds?.[`t/n/${name}`] ?? policies?.messageTtlSeconds;
-  expect(['long', 'endless', 'usual'].map(ttlOf)).toEqual(seconds);
+  const policies = (await readPolicies(selection, cluster)).policies.get('t/n');
+  expect(paths.filter((path) => path.endsWith('messageTTL'))).toEqual([]);
+  const selected = ['t/n/long', 't/n/endless', 't/n/usual'];
+  const listed = new Map(selected.map((topic) => [topic, new Set(['a'])]));
+  const { ttls } = await ownTtls({ clusters: new Map([['a', cluster]]), selected, listed });
+  expect(selected.map((topic) => ttls.get('a')?.get(topic) ?? policies?.messageTtlSeconds)).toEqual(seconds);
   const unreadable = { cause: expect.stringContaining('the defaults of the brokers') };
   expect(await discardRulesOf(admin, 't/n/long', 0)).toMatchObject([{ cause }, unreadable]);
 });
