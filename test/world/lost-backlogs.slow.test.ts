@@ -151,13 +151,20 @@ describe('a backlog that an operator has cleared', () => {
       'if a process had read an entry of it',
       'sparse start send closeDestination send stop openDestination clear roll send start',
     ],
+    ['if the ledger was closed before', 'start send stop send roll clear 200 send start'],
     ['by the next process too', 'start send stop send clear roll send start stop start'],
   ] as const)('is reported %s', async ([, story]) => {
     expect(await outcomeOf(story)).toEqual(reported(20, CLEARED));
   });
 
+  it('is reported without a jump in sequence ids if its last ledger has got a further entry', async () => {
+    const story = 'sparse start send stop send roll send clear send unload 300 start';
+    expect(await outcomeOf(story)).toEqual(reported(30, /^messagesMaybeLost: .*an operator has moved/));
+  });
+
   it.for([
     ['is accepted', 'start send stop send clear roll send start accept stop unload send start', 30],
+    ['is in a ledger that has got a further entry', 'sparse start send stop send clear send roll 300 start', 30],
     ['was empty', 'start send stop clear roll 300 send start', 20],
   ] as const)('is no problem if it %s', async ([, story, copies]) => {
     expect(await outcomeOf(story)).toEqual(healthy(copies));

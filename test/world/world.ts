@@ -8,10 +8,9 @@ import { Product } from './actors/product.js';
 import { Program } from './actors/program.js';
 import { Broker, type Step } from './broker/broker.js';
 import { partsOf, segmentName } from './broker/disk.js';
-import { BY_OPERATOR } from './broker/subscription.js';
 import { judgeStep } from './judges/commands.js';
 import { judgeAcknowledgement } from './judges/consumers.js';
-import { type Direction, Record } from './judges/record.js';
+import { BY_HALF_DELETION, type Direction, Record } from './judges/record.js';
 import type { Rule, Violation } from './judges/violation.js';
 import type { Loop } from './machine/loop.js';
 import { Network } from './machine/network.js';
@@ -182,7 +181,7 @@ export class World {
         )) {
           message.deletions.push({ cluster: name, atMs: loop.nowMs });
           for (const one of message.origin === name ? halfDeleted(broker, message.topic) : [])
-            message.drops.set(one, BY_OPERATOR);
+            message.drops.set(one, BY_HALF_DELETION);
         }
       },
     });

@@ -88,6 +88,13 @@ export const TOPIC_ROUTES: readonly Route[] = [
     }),
   ),
   route(
+    'POST scalable/TOPIC/subscriptions/*/skip-all',
+    ofTopic(500, ({ broker, name, more: [subscription = ''] }) => {
+      for (const { subscriptions } of broker.controller.segmentsOf(name)) subscriptions.get(subscription)?.clear();
+      return DONE;
+    }),
+  ),
+  route(
     'GET scalable/TOPIC/autoScalePolicy',
     ofTopic(404, (_, layout) => ok(layout.autoScalePolicy)),
   ),

@@ -140,8 +140,10 @@ export class Subscription {
     this.advancedAtMs = counted.expiredAtMs;
   }
 
+  /** If the last entry is in a closed ledger, the cursor ends at the start of the next ledger, as an idle cursor does. */
   clear(): void {
-    this.acknowledgeUpTo(this.topic.ledgers.last, BY_OPERATOR);
+    const { ledgers } = this.topic;
+    this.acknowledgeUpTo(ledgers.passed(ledgers.last), BY_OPERATOR);
   }
 
   /** An operator skips the first unacknowledged entries. */

@@ -1,6 +1,7 @@
 /** The events of a world that the judges cannot read from the disks of the brokers. */
 import type { Acknowledged } from '../broker/broker.js';
 import { partsOf } from '../broker/disk.js';
+import type { Position } from '../broker/position.js';
 import { BY_EXPIRY, BY_OPERATOR } from '../broker/subscription.js';
 import type { Loop } from '../machine/loop.js';
 
@@ -42,6 +43,18 @@ export interface Cause {
   readonly atMs: number;
 }
 
+/** An operator has cleared the backlog of isthmus on a segment, up to its last entry. */
+export interface Clearing {
+  readonly cluster: string;
+  readonly topic: string;
+  readonly segmentId: number;
+  readonly last: Position;
+  readonly atMs: number;
+}
+
+/** Stands in `drops` for a subscription that was deleted on only some segments. */
+export const BY_HALF_DELETION = 'half deletion';
+
 export interface Reset extends Direction {
   readonly startAt: 'earliest' | 'latest' | undefined;
   readonly fromMs: number;
@@ -63,6 +76,7 @@ export class Record {
   readonly cutovers = new Map<string, { readonly firstAtMs: number; isDone?: true }>();
   readonly pauses: (Direction & { readonly fromMs: number; readonly untilMs: number })[] = [];
   readonly resets: Reset[] = [];
+  readonly clearings: Clearing[] = [];
   /** The losses that the operator has accepted, each as its destination and its payload. */
   readonly accepted = new Set<string>();
   /** By cluster: when a limit that isthmus need not know was last removed or replaced. */

@@ -6,7 +6,7 @@ import { NAMESPACE } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { hasDeletedUnverified } from './audits.js';
 import { deletedWithDestination, type Missing, missingOf, showMessages } from './copies.js';
-import { type Direction, isAt, showDirection } from './record.js';
+import { BY_HALF_DELETION, type Direction, isAt, showDirection } from './record.js';
 import type { Rule, Violation } from './violation.js';
 
 /** The manual gives a sleeping topic up to three minutes to confirm its state. */
@@ -144,9 +144,24 @@ function mayBeSilent(world: World, direction: Direction, message: Missing): bool
   const isBrief = backlogQuota !== undefined && deletedAtMs - publishedAtMs < QUOTA_MS;
   const isExpiryShown = world.record.shownExpiries.some((one) => isAt(one, direction) && one.atMs >= deletedAtMs);
   const isLimitGone = !isExpiryShown && (world.record.limitEndedAtMs.get(direction.from) ?? 0) > publishedAtMs;
-  const hasNoTrace = droppedBy === BY_OPERATOR || (droppedBy !== undefined && (isBrief || isLimitGone));
+  const isUnseen = droppedBy === BY_HALF_DELETION || (droppedBy === BY_OPERATOR && looksIdle(world, message));
+  const hasNoTrace = isUnseen || (droppedBy !== undefined && (isBrief || isLimitGone));
   const hasExpired = causes.some(({ isExpiry, atMs }) => isExpiry && atMs <= deletedAtMs);
   return hasNoTrace || (hasExpired && isLimitGone) || isFirstOfNewTopic(world, direction, message);
+}
+
+/**
+ * True if a backlog with this message was cleared while isthmus was absent, and its last ledger got no further entry. The broker then
+ * leaves the subscription where an idle one stands, as the traits of ledgers show.
+ */
+function looksIdle(world: World, { origin, topic, segmentId, publishedAtMs }: Missing): boolean {
+  const isOfSegment = (one: { topic: string; segmentId: number }) => one.topic === topic && one.segmentId === segmentId;
+  const positions = new Set(
+    world.broker(origin).disk.history.flatMap((one) => (isOfSegment(one) ? one.entry.position : [])),
+  );
+  return world.record.clearings
+    .filter((one) => one.cluster === origin && isOfSegment(one) && one.atMs >= publishedAtMs)
+    .some(({ last, atMs }) => world.wasBlindAt(atMs) && !positions.has(last + 1));
 }
 
 /** True if the source's topic was created again, and no earlier message of the new segment has arrived or can have been forgotten. */

@@ -1,5 +1,5 @@
 /** The faults that can delete messages. Each one tells the judges that a loss has a cause. */
-import { BY_OPERATOR } from '../broker/subscription.js';
+import { partsOf } from '../broker/disk.js';
 import { EVICTION } from '../broker/topic.js';
 import type { World } from '../world.js';
 import { liftBlocks } from './faults.js';
@@ -104,10 +104,11 @@ export const LOSSES = {
   clearBacklog: {
     ...ON_PURE_SOURCES,
     share: 0.25,
-    apply(world, { topic }, broker) {
-      for (const { subscriptions, ledgers } of broker.isUp ? broker.controller.segmentsOf(topic) : []) {
-        for (const to of world.mix.clusters)
-          subscriptions.get(`isthmus.${to}`)?.acknowledgeUpTo(ledgers.last, BY_OPERATOR);
+    apply(world, { cluster, topic }, broker) {
+      for (const { subscriptions, ledgers, name } of broker.isUp ? broker.controller.segmentsOf(topic) : []) {
+        const { segmentId } = partsOf(name);
+        world.record.clearings.push({ cluster, topic, segmentId, last: ledgers.last, atMs: world.loop.nowMs });
+        for (const to of world.mix.clusters) subscriptions.get(`isthmus.${to}`)?.clear();
       }
     },
   },

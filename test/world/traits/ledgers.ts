@@ -1,6 +1,11 @@
 /** The traits of ledgers and cursors. */
 import { FIRST, type Lab } from './lab.js';
 
+const clearBacklog = (lab: Lab) => lab.rest('POST', `${lab.path}/subscriptions/s/skip-all`);
+
+const untilTrimmed = (lab: Lab) =>
+  lab.until('trimming', async () => (await lab.rest('GET', `${lab.path}/segments/0/stats`)).json.storageSize === 0);
+
 export const LEDGER_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
   async 'a reader stands before its first entry'(lab) {
     await lab.create(['s']);
@@ -43,11 +48,30 @@ export const LEDGER_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<void>>
     await lab.create();
     const [first] = await lab.write('one');
     await lab.reload();
-    await lab.until(
-      'trimming',
-      async () => (await lab.rest('GET', `${lab.path}/segments/0/stats`)).json.storageSize === 0,
-    );
+    await untilTrimmed(lab);
     await lab.survey('after a load', undefined, first);
+  },
+
+  async 'a load after a cleared backlog leaves the cursor where an idle one stands'(lab) {
+    await lab.create(['s']);
+    await lab.write('one', 'two');
+    await clearBacklog(lab);
+    await lab.reload();
+    await untilTrimmed(lab);
+    await lab.write('three');
+    await lab.survey('after a write', 's');
+  },
+
+  async 'a backlog that is cleared after a load leaves the cursor there too'(lab) {
+    await lab.create(['s']);
+    await lab.write('one', 'two');
+    await lab.reload();
+    await clearBacklog(lab);
+    await untilTrimmed(lab);
+    await lab.write('three');
+    await lab.survey('after a write', 's');
+    await lab.reload();
+    await lab.survey('after a load', 's');
   },
 
   async 'a cursor moves only forward, and over single acknowledgements'(lab) {

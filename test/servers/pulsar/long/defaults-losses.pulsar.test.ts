@@ -46,6 +46,16 @@ async function lossesOf(program: ReplicatorProcess) {
 const untilLosses = (program: ReplicatorProcess, count: number) =>
   waitFor(`the status has ${count} losses`, async () => (await lossesOf(program)).length === count);
 
+async function clearBacklogs(topic: string, names = [CHECK, 'isthmus.b']): Promise<void> {
+  for (const name of names) await rest(stage.a.broker, 'POST', `scalable/${topic}/subscriptions/${name}/skip-all`);
+}
+
+/** Undefined while the segment is not loaded. */
+async function storedBytes(topic: string): Promise<number | undefined> {
+  const stats = await rest(stage.a.broker, 'GET', `scalable/${topic}/segments/0/stats`).catch(() => ({}));
+  return (stats as { storageSize?: number }).storageSize;
+}
+
 it.for([
   ['a backlog that is cleared while isthmus is stopped is reported', false, 100],
   ['a cleared backlog of batches is reported', true, 100],
@@ -61,13 +71,9 @@ it.for([
   await first.stop();
 
   await producer.send(messages(cleared));
-  for (const name of cleared > 0 ? [CHECK, 'isthmus.b'] : [CHECK])
-    await rest(broker, 'POST', `scalable/${topic}/subscriptions/${name}/skip-all`);
+  await clearBacklogs(topic, cleared > 0 ? [CHECK, 'isthmus.b'] : [CHECK]);
   await rest(broker, 'PUT', `namespaces/${namespace}/unload`);
-  await waitFor('the ledger is deleted', async () => {
-    const stats = await rest(broker, 'GET', `scalable/${topic}/segments/0/stats`).catch(() => ({}));
-    return (stats as { storageSize?: number }).storageSize === 0;
-  });
+  await waitFor('the ledger is deleted', async () => (await storedBytes(topic)) === 0);
   await producer.send(messages(10));
   await producer.close();
 
@@ -77,6 +83,34 @@ it.for([
   await untilLosses(program, cleared > 0 ? 1 : 0);
   const report = { code: 'messagesMaybeLost', cause: expect.stringContaining('cleared') };
   expect(await lossesOf(program)).toMatchObject(cleared > 0 ? [report] : []);
+});
+
+it.for([
+  ['the backlog of one ledger arrives', false, 160],
+  ['the loss of an earlier ledger is reported', true, 60],
+] as const)('if new producers go on after a cleared backlog, %s', LONG, async ([, hasTwoLedgers, copies]) => {
+  const { namespace, topic } = await newTopic('skipped');
+  const first = await stage.replicate(topic, FORTH);
+  await send(topic, 10);
+  await expectCopies(topic, 10);
+  await settle(stage, topic, first);
+  await first.stop();
+
+  await send(topic, 100);
+  const firstBytes = (await storedBytes(topic)) ?? 0;
+  if (hasTwoLedgers) await rest(stage.a.broker, 'PUT', `namespaces/${namespace}/unload`);
+  await send(topic, 40);
+  await clearBacklogs(topic);
+  await send(topic, 10);
+  if (hasTwoLedgers)
+    await waitFor('the first ledger is deleted', async () => ((await storedBytes(topic)) ?? firstBytes) < firstBytes);
+
+  const program = await stage.replicate(topic, FORTH);
+  await expectCopies(topic, copies);
+  await settle(stage, topic, program);
+  await untilLosses(program, hasTwoLedgers ? 1 : 0);
+  const report = { code: 'messagesMaybeLost', cause: expect.stringContaining('an operator has moved') };
+  expect(await lossesOf(program)).toMatchObject(hasTwoLedgers ? [report] : []);
 });
 
 async function createAgain({ admin, broker }: Side, topic: string): Promise<void> {

@@ -123,8 +123,11 @@ it.for([
     const tenant = `receipts-${standby.name}-${Date.now().toString(36)}`;
     await sharedTenant([active, standby], tenant);
     const pairOf = (name: string) => new Pair(active, standby, `${tenant}/${name}`);
-    const [off, cleared, healthy] = [pairOf('off'), pairOf('cleared'), pairOf('healthy')];
-    const pairs = [off, cleared, healthy];
+    const off = pairOf('off');
+    const cleared = pairOf('cleared');
+    const reloaded = pairOf('reloaded');
+    const healthy = pairOf('healthy');
+    const pairs = [off, cleared, reloaded, healthy];
     const onEach = <T>(act: (pair: Pair) => Promise<T>) => Promise.all(pairs.map(act));
     await onEach((pair) => pair.create());
     const classicTopics = Object.fromEntries(
@@ -146,26 +149,37 @@ it.for([
     });
     await first.stop();
 
-    await Promise.all([switchOff(off), clearBacklog(cleared), healthy.produce(100, SENT.length)]);
+    await Promise.all([
+      switchOff(off),
+      clearBacklog(cleared),
+      clearBacklog(reloaded),
+      healthy.produce(100, SENT.length),
+    ]);
+    await reloaded.admin(standby, 'PUT', 'unload');
     await off.produce(200, 5);
     const processed = await onEach((pair) => pair.process());
     const owed = processed.map((numbers) => SENT.filter((one) => !numbers.includes(one)));
-    expect(owed.map(({ length }) => length > 0)).toEqual([true, true, false]);
+    expect(owed.map(({ length }) => length > 0)).toEqual([true, true, true, false]);
     await onEach((pair) => pair.deleteOnActive());
 
     const program = await start();
     const reported = async () => {
       // Consumers on the active cluster end the doubt that the load of the standby has raised.
-      await java.produce(active, off.topic, { first: 301, count: 1, batching: 'none' });
-      await off.consumeOn(active);
+      for (const pair of [off, reloaded]) {
+        await java.produce(active, pair.topic, { first: 301, count: 1, batching: 'none' });
+        await pair.consumeOn(active);
+      }
       const { problems = [] } = await program.status();
       return problems.flatMap(({ code, place }) => (code === 'standbyKeepsMessages' ? place.topic : [])).sort();
     };
-    await expect.poll(reported, { timeout: 180_000, interval: 10_000 }).toEqual([cleared.topic, off.topic]);
+    await expect
+      .poll(reported, { timeout: 180_000, interval: 10_000 })
+      .toEqual([cleared.topic, off.topic, reloaded.topic]);
     await expect.poll(() => off.mirror(), WAIT).toMatchObject({ msgBacklog: SENT.length });
     await program.stop();
-    const [keptOff, keptCleared, keptHealthy] = await onEach((pair) => pair.consumeOn(standby));
+    const [keptOff, keptCleared, keptReloaded, keptHealthy] = await onEach((pair) => pair.consumeOn(standby));
     expect([keptOff, keptHealthy]).toEqual([SENT, []]);
     expect(keptCleared).toEqual(expect.arrayContaining(owed[1] ?? SENT));
+    expect(keptReloaded).toEqual(expect.arrayContaining(owed[2] ?? SENT));
   },
 );
