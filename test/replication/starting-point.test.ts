@@ -304,6 +304,38 @@ describe("a peer with startAt: 'latest'", () => {
     expect(sent).toEqual(['new']);
   });
 
+  it.each([
+    ['stays deleted', 'saveState'],
+    ['stays deleted', 'transaction'],
+    ['is created again', 'transaction'],
+  ])(
+    'gets no history that a failover brings back during the join, of a topic that %s at its first %s',
+    async (fate, moment) => {
+      const { start, peer, produce, pass, east: store, sent } = operatorStage();
+      for (const name of ['a', 'b']) produce(name, 'old');
+      let replica: ReturnType<typeof store.snapshot> | undefined;
+      store.before = (call, name) => {
+        if (call === moment && replica === undefined) {
+          replica = store.snapshot();
+          store.delete('a');
+          if (fate === 'is created again') store.create('a');
+        }
+        if (call === 'transaction' && name === 'b') fail('the primary is down');
+      };
+      start({ west: peer('west', LATEST) });
+      await pass(SECOND);
+      store.restore(replica ?? fail('the join has not begun'));
+      store.before = undefined;
+      // Only a failover that has undone the join makes a new topic look like an old one.
+      const ofNewTopic = moment === 'saveState' ? [] : ['first'];
+      for (const batch of ofNewTopic) produce('created meanwhile', batch);
+      await pass(10 * SECOND);
+      produce('a', 'new');
+      await pass(10 * SECOND);
+      expect(sent).toEqual([...ofNewTopic, 'new']);
+    },
+  );
+
   it('keeps the backlog of a topic that has progress from before the first join', async () => {
     const { start, peer, produce, run, pass, east: store, west } = operatorStage();
     const first = start();

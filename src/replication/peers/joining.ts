@@ -22,6 +22,8 @@ export class Joining<Data> {
   /** The store may lack starting points that this process has fixed. */
   #isInDoubt = false;
   #isRestoring = false;
+  /** True in a new join until the peer is first ready. Afterwards, a new start could exclude a message that the peer must get. */
+  #isNew = false;
   /** A failover has taken the store back to a time before the starts were fixed. */
   #isJoinUndone = false;
   /** Such a failover has removed starts, which are not all stored again yet. */
@@ -117,7 +119,9 @@ export class Joining<Data> {
         this.#isInDoubt = false;
         const fixed = starts.fixedTopics.filter((topic) => !this.openTopics.includes(topic));
         await this.#rounds.run(new Set(fixed), (topic) => starts.restore(topic));
+        if (this.#isNew && starts instanceof StartingPoints) await this.#prepareReturned(starts);
       }
+      this.#isNew = false;
       this.#isRestoring = false;
       if (this.#lacksStarts) {
         this.#lacksStarts = false;
@@ -127,10 +131,21 @@ export class Joining<Data> {
     });
   }
 
+  /** A topic that was deleted during the join has got no start. If a failover brings it back, it would count as a new topic. */
+  async #prepareReturned(starts: StartingPoints<Data>): Promise<void> {
+    const listed = this.#isJoinUndone ? await this.#rounds.listTopics() : new Set<string>();
+    const withoutStart = listed.difference(new Set(starts.fixedTopics));
+    const doubtful = withoutStart.union(new Set(starts.deletedTopics)).difference(new Set(this.openTopics));
+    await this.#rounds.run(doubtful, async (topic) => {
+      if (withoutStart.has(topic) || (await starts.hasReturned(topic))) await starts.prepare(topic);
+    });
+  }
+
   async #finish(join: Join): Promise<void> {
     const { context, name } = this;
     const isCancelled = (): boolean => this.#isCancelled || context.clock.isOver;
     const isLatest = join.startAt === 'latest';
+    this.#isNew = join.openTopics === undefined;
     const starts = new StartingPoints(context, name, join, isCancelled);
     const history = isLatest || join.isRejoin ? undefined : new DeletedHistory(context, name, isCancelled);
     const needsAll = isLatest || join.openTopics === undefined;

@@ -23,6 +23,8 @@ interface TopicStart {
 export class StartingPoints<Data> {
   /** The starts that this process has fixed or found. A failover of the store can lose them, and they could not be found again. */
   readonly #fixed = new Map<string, TopicStart>();
+  /** The highest generation that this process has seen, for each name whose topic has been deleted. */
+  readonly #generations = new Map<string, number>();
   readonly #key: string;
 
   constructor(
@@ -36,6 +38,10 @@ export class StartingPoints<Data> {
 
   get fixedTopics(): readonly string[] {
     return [...this.#fixed.keys()];
+  }
+
+  get deletedTopics(): readonly string[] {
+    return [...this.#generations.keys()];
   }
 
   /** A second call for a topic, also in a later process, changes nothing. */
@@ -58,6 +64,12 @@ export class StartingPoints<Data> {
     if (start === undefined || (await this.#lastJoinOf(topic)) === this.join.id) return false;
     const { exists, generation } = await readFacts(topic);
     return exists && generation === start.facts.generation;
+  }
+
+  /** True if a failover has brought back a topic that this process has seen deleted. */
+  async hasReturned(name: string): Promise<boolean> {
+    const seen = this.#generations.get(name);
+    return seen !== undefined && (await readFacts(this.context.store.topic(name))).generation < seen;
   }
 
   /** Stores the start of a topic again if the store has lost it. */
@@ -124,6 +136,7 @@ export class StartingPoints<Data> {
   #change(name: string, work: (topic: TopicWrites<Data>, facts: TopicFacts) => Promise<void>): Promise<void> {
     return inTransaction(this.context.store, name, async (topic) => {
       const facts = await readFacts(topic);
+      if (facts.generation > (this.#generations.get(name) ?? 0)) this.#generations.set(name, facts.generation);
       // This runs under the lock of the topic, so a late transaction cannot overwrite the work of a later join.
       if (facts.exists && !this.isCancelled()) await work(topic, facts);
     });
