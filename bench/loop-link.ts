@@ -19,6 +19,8 @@ export interface LinkCase {
   /** The rate of the producers, as a share of the link. Above 1, there is always a backlog. */
   readonly load: number;
   readonly order: 'ordered' | 'shared' | 'jitter';
+  /** The sizes of the batches lie between 10 % and 190 % of this. */
+  readonly meanBatchBytes?: number;
 }
 
 export interface LinkResult {
@@ -37,7 +39,12 @@ interface Transfer {
   readonly onArrival: () => void;
 }
 
-export async function runOnLink({ link, load, order }: LinkCase): Promise<LinkResult> {
+export async function runOnLink({
+  link,
+  load,
+  order,
+  meanBatchBytes = MEAN_BATCH_BYTES,
+}: LinkCase): Promise<LinkResult> {
   const { bytesPerMs, oneWayMs, endMs } = link;
   const clock = new VirtualClock(0);
   const wait = (ms: number): Promise<void> => new Promise((resolve) => clock.schedule(ms, resolve));
@@ -94,8 +101,8 @@ export async function runOnLink({ link, load, order }: LinkCase): Promise<LinkRe
   );
 
   while (clock.nowMs < endMs) {
-    for (let due = (load * bytesPerMs) / MEAN_BATCH_BYTES; due > 0 && random() < due; due--) {
-      source.append({ bytes: Math.round(10_000 + random() * 180_000), writtenAtMs: clock.nowMs });
+    for (let due = (load * bytesPerMs) / meanBatchBytes; due > 0 && random() < due; due--) {
+      source.append({ bytes: Math.round(meanBatchBytes * (0.1 + random() * 1.8)), writtenAtMs: clock.nowMs });
     }
     transferForOneMs();
     await turn();

@@ -173,12 +173,12 @@ export abstract class Tasks<Report, Facts extends CallFacts> {
     return new Promise((wake) => sleepers.push({ run: this, wake }));
   }
 
-  /** Waits for the shortest timer of the host. It is not 0, which a `wait` may answer at once, and at which fake time stands still. */
-  pause(): Promise<void> {
+  /** Waits for a short timer of the host, between the ticks. It is not 0, which a `wait` may answer at once, and at which fake time stands still. */
+  pause(ms = 1): Promise<void> {
     const { wait } = this.host;
     return new Promise((resolve) => {
       this.#root.start(async () => {
-        await wait(1);
+        await wait(ms);
         if (!this.isOver) resolve();
       });
     });

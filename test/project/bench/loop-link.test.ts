@@ -2,10 +2,14 @@
 import { expect, it } from 'vitest';
 import { FAR, NEAR, runOnLink } from '../../../bench/loop-link.js';
 
-it.each(['jitter', 'shared'] as const)(
-  'at half load of a %s link, the loop sends little twice, and no batch waits for a second',
-  async (order) => {
-    const result = await runOnLink({ link: NEAR, load: 0.5, order });
+it.each([
+  ['jitter', NEAR],
+  ['shared', NEAR],
+  ['shared', FAR],
+] as const)(
+  'at half load of the %s link %o, the loop sends little twice, and no batch waits for a second',
+  async (order, link) => {
+    const result = await runOnLink({ link, load: 0.5, order });
     expect(result.storedBytes / result.capacityBytes).toBeGreaterThan(0.48);
     expect(result.sentBytes / result.storedBytes).toBeLessThan(1.05);
     expect(result.longestWaitMs).toBeLessThan(1_000);
@@ -13,11 +17,11 @@ it.each(['jitter', 'shared'] as const)(
 );
 
 it.each([
-  [0.8, NEAR, 'shared'],
+  [0.95, NEAR, 'shared'],
   [0.95, NEAR, 'ordered'],
   [0.95, FAR, 'ordered'],
   [0.9, FAR, 'jitter'],
-  [0.15, FAR, 'shared'],
+  [0.85, FAR, 'shared'],
 ] as const)(
   'a backlog fills %d of the link %o that is %s, in requests that gRPC accepts as base64',
   async (share, link, order) => {
@@ -27,3 +31,9 @@ it.each([
     expect((largestRequestBytes * 4) / 3).toBeLessThan(3_600_000);
   },
 );
+
+it('large batches, whose requests differ much in size, fill a long shared link', async () => {
+  const result = await runOnLink({ link: FAR, load: 2, order: 'shared', meanBatchBytes: 800_000 });
+  expect(result.storedBytes / result.capacityBytes).toBeGreaterThan(0.75);
+  expect(result.sentBytes / result.storedBytes).toBeLessThan(1.05);
+});

@@ -71,10 +71,11 @@ export class Flights {
     return this.#bytes + nextBytes <= Math.min(usefulBytes, this.#width * this.size.bytes);
   }
 
-  start(bytes: number, nowMs: number): Flight {
+  /** The kind is the one that `hasRoom` has assumed. With large batches, even a full request can be much smaller than its limit. */
+  start(bytes: number, { heldBytes }: Pick<MemoryUser, 'heldBytes'>, nowMs: number): Flight {
     const flight = {
       bytes,
-      kind: this.#kindOf(bytes),
+      kind: this.#kindOf(Math.max(bytes, heldBytes - this.#bytes)),
       startMs: nowMs,
       before: this.count,
       isAlone: this.count === 0,

@@ -47,7 +47,7 @@ export function replicateTopic<Data, Message extends MessageHashes>(
       loadProgress: (segment) => source.loadProgress(segment),
       saveProgress: (segment, progress) => source.saveProgress(segment, progress),
     },
-    destination: new PlainDestination(destination, run),
+    destination: new PlainDestination(destination, run, settings.maxRequestBytes),
     format: options.format,
     budget: options.budget,
     settings,
