@@ -54,7 +54,7 @@ export const WITHDRAWN = /* @__PURE__ */ failed('the job has been withdrawn from
 
 /** A call waits while the link is paused or the peer is unreachable. It rejects only for a fault of its own topic. */
 export class LinkDestination<Data> implements LoopDestination<Data> {
-  readonly #flow = new Flow();
+  readonly #flow: Flow;
   readonly #open = new Set<Work<Data>>();
   /** For each producer key, a promise that resolves when its last call is on its way. */
   readonly #lastSent = new Map<string, Promise<void>>();
@@ -64,7 +64,9 @@ export class LinkDestination<Data> implements LoopDestination<Data> {
     private readonly carrier: Carrier<Data>,
     private readonly topic: TopicId,
     private readonly events: DestinationEvents,
-  ) {}
+  ) {
+    this.#flow = new Flow({ ...describeJob(topic, { sources: [] }), isBrief: true });
+  }
 
   get roundTripMs(): number | undefined {
     return this.carrier.roundTripMs();

@@ -6,9 +6,10 @@ import { FairQueue } from './fair-queue.js';
 import type { Gate } from './gate.js';
 import { JobLimit } from './job-limit.js';
 import type { LinkOptions } from './options.js';
-import { halvesOf, type Packed, pack } from './packing.js';
+import { halvesOf, type Packed, pack, SMALL_BYTES } from './packing.js';
 import type { Rate } from './rate.js';
 import { RequestLimit, type SizedRequest } from './request-limit.js';
+import { SlowTopics } from './slow-topics.js';
 import { carry } from './transport.js';
 import type { Slice, Work } from './work.js';
 
@@ -39,6 +40,10 @@ interface Flight<Data> extends SizedRequest {
 
 export class Lane<Data> {
   readonly #queue = new FairQueue<Data>();
+  readonly #slowTopics = new SlowTopics<Data>((work) => {
+    this.#queue.add(work);
+    this.schedule();
+  });
   readonly #limit: RequestLimit;
   readonly #jobLimit = new JobLimit();
   readonly #flights = new Set<Flight<Data>>();
@@ -46,6 +51,8 @@ export class Lane<Data> {
   readonly #retries: (readonly Slice<Data>[])[] = [];
   /** For each job, the first of the answers in a row that said that the peer is busy. */
   readonly #busySinceMs = new WeakMap<Work<Data>, number>();
+  /** For each job, its slice in a request that has been given up. The late response counts until the job has another answer. */
+  readonly #unanswered = new WeakMap<Work<Data>, Slice<Data>>();
   #lastElapsedMs = 0;
   #isScheduled = false;
   #isWatching = false;
@@ -60,9 +67,7 @@ export class Lane<Data> {
   }
 
   add(work: Work<Data>): void {
-    if (work.isDone) return;
-    this.#queue.add(work);
-    this.schedule();
+    this.#slowTopics.add(work);
   }
 
   /** Sends without a timer, but after the running code, so that the jobs of one burst share a request. */
@@ -133,7 +138,7 @@ export class Lane<Data> {
       this.#jobLimit.takeResponse(jobs.length, elapsedMs);
     }
     if (!this.#flights.has(flight)) {
-      if ('value' in outcome) this.#limit.takeLateResponse(flight);
+      if ('value' in outcome) this.#takeLate(flight, outcome.value, isTimed ? elapsedMs : undefined);
       return;
     }
     if ('cause' in outcome) {
@@ -147,6 +152,17 @@ export class Lane<Data> {
     if (isTimed) this.#measure(flight, outcome.value, elapsedMs);
     for (const [i, slice] of flight.slices.entries()) this.#take(slice, outcome.value[i] as Answer);
     this.schedule();
+  }
+
+  /** A job that is still held back need not be sent again. */
+  #takeLate(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number | undefined): void {
+    this.#limit.takeLateResponse(flight);
+    const awaited = flight.slices.filter((slice, i) => {
+      const { work } = slice;
+      return answers[i]?.type !== 'failed' && this.#unanswered.get(work) === slice && this.#slowTopics.holds(work);
+    });
+    if (awaited.length > 0 && elapsedMs !== undefined) this.#measure(flight, answers, elapsedMs);
+    for (const slice of awaited) this.#take(slice, answers[flight.slices.indexOf(slice)] as Answer);
   }
 
   #measure(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number): void {
@@ -165,26 +181,31 @@ export class Lane<Data> {
       return;
     }
     this.#busySinceMs.delete(work);
+    this.#unanswered.delete(work);
     if (work.hasCopies) work.flow.hangs = 0;
     work.take(answer, slice);
-    this.add(work);
+    this.#slowTopics.takeAnswer(work, answer);
   }
 
   /** A busy peer says nothing about the job. If the job failed, its loop would blame its batches, and send them one by one. */
   #takeFailure(work: Work<Data>, failure: Failed): void {
     if (work.isDone) return;
+    const { question } = work.flow;
+    if (failure.isBusy && question !== undefined) return this.#slowTopics.hold(work, question);
     const { clock } = this.options;
     const sinceMs = this.#busySinceMs.get(work) ?? clock.nowMs;
     const waitedMs = clock.nowMs - sinceMs;
-    if (!failure.isBusy || waitedMs >= HANG_MS) {
-      work.fail(failure);
-      return;
-    }
+    if (!failure.isBusy || waitedMs >= HANG_MS) return this.#fail(work, failure);
     this.#busySinceMs.set(work, sinceMs);
     clock.start(async () => {
       await clock.sleep(Math.max(BUSY_PAUSE.leastMs, waitedMs * BUSY_PAUSE.partOfTime));
       this.add(work);
     });
+  }
+
+  #fail(work: Work<Data>, failure: Failed): void {
+    work.fail(failure);
+    this.add(work);
   }
 
   /** Ends a request that has failed or hangs. Without a `failure`, even its smallest form gets another try. */
@@ -201,9 +222,28 @@ export class Lane<Data> {
     const halves = halvesOf(slices);
     if (!flight.isRetry && halves.length > 0) this.#limit.takeFailure(flight);
     if (isAlone) first.work.flow.isSuspect = true;
-    if (halves.length > 0) this.#retries.push(...halves);
-    else if (isAlone && failure !== undefined) first.work.fail(failure);
+    if (failure === undefined) this.#repeatHung(slices);
+    else if (halves.length > 0) this.#retries.push(...halves);
+    else if (isAlone) this.#fail(first.work, failure);
     else this.#retries.push(slices);
+  }
+
+  /** The peer may still be storing these slices. A large one is sent again only when its topic is free, and then alone. */
+  #repeatHung(slices: readonly Slice<Data>[]): void {
+    const small: Slice<Data>[] = [];
+    for (const slice of slices) {
+      const { work } = slice;
+      const { flow } = work;
+      this.#unanswered.set(work, slice);
+      if (flow.question === undefined || (slice.bytes <= SMALL_BYTES && !this.#slowTopics.has(flow))) {
+        small.push(slice);
+      } else {
+        flow.isSuspect ||= slice.bytes > SMALL_BYTES;
+        this.#slowTopics.hold(work, flow.question);
+      }
+    }
+    const halves = halvesOf(small);
+    if (small.length > 0) this.#retries.push(...(halves.length > 0 ? halves : [small]));
   }
 
   async #watch(): Promise<void> {

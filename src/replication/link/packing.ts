@@ -5,7 +5,7 @@ import type { Slice } from './work.js';
 /** With one run for each copy, the header still stays within its limit. */
 const MAX_COPIES = 2 ** 14;
 /** A job up to this size adds little to the time of the requests in flight. */
-const SMALL_BYTES = 16 * 1024;
+export const SMALL_BYTES = 16 * 1024;
 
 export interface Packed<Data> {
   readonly slices: readonly Slice<Data>[];

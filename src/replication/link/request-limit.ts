@@ -1,10 +1,8 @@
 /** The size of the next request. It grows while that costs no time, because a quiet topic's message waits for the requests before it. */
-import { TICK_MS } from '../../modules/tasks/index.js';
+import { Delays, fittingBytes, MAX_DELAY_MS } from './delays.js';
 
 const FIRST_BYTES = 16 * 1024;
 const LEAST_BYTES = 2 * 1024;
-/** A request may take this much longer than the quickest request. */
-const MAX_DELAY_MS = 2 * TICK_MS;
 const CAREFUL_GROWTH = 1.125;
 const LARGE_PART = 3 / 4;
 
@@ -26,8 +24,8 @@ export class RequestLimit {
   #safeBytes: number;
   /** For each failed request, that limit before its failure. */
   readonly #safeBytesBefore = new WeakMap<SizedRequest, number>();
-  /** The time of a request that has not waited for other bytes. */
-  #baseMs = Number.POSITIVE_INFINITY;
+  readonly #ofLink = new Delays();
+  readonly #withStore = new Delays();
 
   constructor(private readonly maxBytes: number) {
     this.#safeBytes = maxBytes;
@@ -42,32 +40,36 @@ export class RequestLimit {
     return this.#quickBytes;
   }
 
-  /** `waitedMs` is the part of `totalMs` in which the request has waited for other transactions of the peer. */
-  takeResponse(
-    { bytes, limit, quickBytes, bytesBefore, isFull }: SizedRequest,
-    totalMs: number,
-    waitedMs: number,
-  ): void {
-    // Smaller requests would need even more transactions. So that wait only keeps further large requests back.
-    const elapsedMs = quickBytes > this.maxBytes ? totalMs : Math.max(0, totalMs - waitedMs);
-    // If even the smallest requests are slow, the way to the peer has become longer.
-    this.#baseMs = isFull && limit <= LEAST_BYTES ? elapsedMs : Math.min(this.#baseMs, elapsedMs);
-    const delayMs = elapsedMs - this.#baseMs;
+  /** `waitedMs` is the part of `totalMs` in which the request has waited for the store of the peer. */
+  takeResponse(request: SizedRequest, totalMs: number, waitedMs: number): void {
+    const { bytes, limit, quickBytes, bytesBefore, isFull } = request;
+    const linkMs = Math.max(0, totalMs - waitedMs);
+    const isLeast = isFull && limit <= LEAST_BYTES;
+    const linkDelayMs = this.#ofLink.take(linkMs, isLeast);
+    const totalDelayMs = this.#withStore.take(totalMs, isLeast);
+    // Smaller requests would need even more transactions. So a slow store only keeps further large requests back.
+    const countsStore = quickBytes > this.maxBytes;
+    const delayMs = countsStore ? totalDelayMs : linkDelayMs;
     // A small request can pass the others, so its speed says nothing about theirs.
     const isLarge = isFull || bytes >= limit * LARGE_PART;
+    // A small request is slow for another reason than its size.
+    const isTooSmall = !isFull && bytes < FIRST_BYTES;
+    const carriedBytes = Math.min(bytesBefore + bytes, quickBytes);
+    if (!isTooSmall) this.#ofLink.remember({ ms: linkMs, loadBytes: bytesBefore + bytes, bytes: carriedBytes });
     if (delayMs > MAX_DELAY_MS) {
-      // A small request is slow for another reason than its size.
-      if (!isFull && bytes < FIRST_BYTES) return;
+      if (isTooSmall) return;
+      const ofLink = Math.max(fittingBytes(carriedBytes, linkDelayMs), this.#ofLink.provenBytes);
       const fitting = Math.max(
         LEAST_BYTES,
         limit / 4,
-        (Math.min(bytesBefore + bytes, quickBytes) * MAX_DELAY_MS) / delayMs,
+        fittingBytes(carriedBytes, delayMs),
+        Math.min(this.maxBytes, ofLink),
       );
       this.#quickBytes = Math.min(this.#quickBytes, fitting);
     } else if (isLarge && (limit >= quickBytes || bytesBefore + bytes >= quickBytes)) {
-      this.#quickBytes = Math.max(this.#quickBytes, quickBytes * growthAt(elapsedMs, delayMs));
+      this.#quickBytes = Math.max(this.#quickBytes, quickBytes * growthAt(countsStore ? totalMs : linkMs, delayMs));
     }
-    if (isFull && delayMs <= MAX_DELAY_MS) {
+    if (isFull && linkDelayMs <= MAX_DELAY_MS) {
       // A request from before a failure must not undo the effect of that failure.
       if (limit > this.#safeBytes) return;
       this.#safeBytes = Math.min(this.maxBytes, Math.max(this.#safeBytes, limit * CAREFUL_GROWTH));

@@ -39,6 +39,7 @@ export interface StoreEvents {
 const BYTES_TO_WAIT = 64 * 1024;
 
 export class StoreWork<Data> implements Work<Data> {
+  readonly number: number;
   readonly hasCopies = true;
   isDone = false;
   bytes = 0;
@@ -57,6 +58,7 @@ export class StoreWork<Data> implements Work<Data> {
     { producer, runs, isEarly }: RunRequest<Data>,
     private readonly events: StoreEvents,
   ) {
+    this.number = flow.jobCount++;
     this.#job = { kind: 'store', topic: name, generation, request: { producer } };
     this.#isEarly = isEarly === true;
     this.#runs = runs;

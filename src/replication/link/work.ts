@@ -9,6 +9,10 @@ export class Flow {
   isSuspect = false;
   /** The requests in a row that have hung. Each doubles the patience, because a large batch can simply be slow. */
   hangs = 0;
+  jobCount = 0;
+
+  /** `question` is a job for the topic that costs the peer little. Only the flow of a loop has one. */
+  constructor(readonly question?: Job) {}
 }
 
 /** The next part of a job. It holds no batch, so that a withdrawn job frees its batches at once. */
@@ -23,6 +27,8 @@ export interface Slice<Data> {
 
 export interface Work<Data> {
   readonly flow: Flow;
+  /** It rises with each job of the flow. */
+  readonly number: number;
   readonly isDone: boolean;
   /** The size of all that is left. */
   readonly bytes: number;
@@ -40,6 +46,7 @@ const ANSWER_BYTES = 128;
 
 /** A job without batches. `parseResponse` ensures that its answer suits its kind, which `Result` names. */
 export class SmallWork<Data, Result> implements Work<Data> {
+  readonly number: number;
   readonly bytes: number;
   readonly hasCopies = false;
   isDone = false;
@@ -49,6 +56,7 @@ export class SmallWork<Data, Result> implements Work<Data> {
     private readonly job: Job,
     private readonly onDone: (answer: Result) => void,
   ) {
+    this.number = flow.jobCount++;
     this.bytes = JSON.stringify(job).length + ANSWER_BYTES;
   }
 

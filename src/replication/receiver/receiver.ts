@@ -85,12 +85,12 @@ export function receiverWith<Data>(
 
   function storeInTurn(job: StoreJob, batches: readonly Data[], from: string, arrivedMs: number): Promise<Answer> {
     return inTurn(job, from, async (topic) => {
-      const waitedMs = Math.round(options.now() - arrivedMs);
       const stored = await storeCopies(store, job, batches, from, () => options.now()).catch((cause: unknown) =>
         writeCheck.explain(topic.name, cause),
       );
       if (stored.type !== 'stored') return stored;
       if (stored.answers.includes('stored')) hooks.onStored?.(topic);
+      const waitedMs = Math.round(options.now() - arrivedMs);
       return waitedMs > 0 ? { ...stored, waitedMs } : stored;
     });
   }

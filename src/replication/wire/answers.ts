@@ -24,7 +24,7 @@ export interface Stored {
   readonly answers: readonly CopyAnswer[];
   /** A batch in the first run without an answer. `index` counts all batches of the job. */
   readonly rejected?: { readonly index: number; readonly reason: string } | undefined;
-  /** How long the job has waited for other jobs before its transaction. */
+  /** How long the job has waited for other jobs and for its transaction. */
   readonly waitedMs?: number | undefined;
 }
 

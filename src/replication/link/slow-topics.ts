@@ -1,0 +1,86 @@
+/**
+ * Holds back the jobs of a topic that is slow on the peer. The peer refuses each job that meets a slow transaction, so the jobs go one at a
+ * time. After a refusal, a job without batches finds out when the topic is free.
+ */
+import type { Answer, Job } from '../wire/index.js';
+import { Flow, SmallWork, type Work } from './work.js';
+
+/** A topic is no longer slow if the peer has stored its copies within this time. */
+const QUICK_MS = 200;
+
+interface Line<Data> {
+  readonly held: Set<Work<Data>>;
+  /** The one job that is on its way. */
+  sent: Work<Data> | undefined;
+  /** The question whether the topic is free, until it is answered. */
+  question: SmallWork<Data, Answer> | undefined;
+}
+
+export class SlowTopics<Data> {
+  readonly #lines = new WeakMap<Flow, Line<Data>>();
+
+  constructor(private readonly send: (work: Work<Data>) => void) {}
+
+  has(flow: Flow): boolean {
+    return this.#lines.has(flow);
+  }
+
+  holds(work: Work<Data>): boolean {
+    return this.#lines.get(work.flow)?.held.has(work) ?? false;
+  }
+
+  /** Sends a job at once, or in its turn. A job that is done makes way for the next. */
+  add(work: Work<Data>): void {
+    const line = this.#lines.get(work.flow);
+    if (line === undefined) {
+      if (!work.isDone) this.send(work);
+      return;
+    }
+    if (line.sent === work) line.sent = undefined;
+    line.held.add(work);
+    this.#sendNext(line);
+  }
+
+  /** Takes a job whose topic is busy, or may be. `question` is a job that the peer refuses for as long. */
+  hold(work: Work<Data>, question: Job): void {
+    const line = this.#lines.get(work.flow) ?? { held: new Set(), sent: undefined, question: undefined };
+    this.#lines.set(work.flow, line);
+    if (line.question === undefined) {
+      line.question = new SmallWork(new Flow(), question, (answer: Answer) => this.#takeReply(line, answer));
+      this.send(line.question);
+    }
+    this.add(work);
+  }
+
+  /** Call it in the place of `add` when a job has taken an answer, which shows that its topic is free. */
+  takeAnswer(work: Work<Data>, answer: Answer): void {
+    const line = this.#lines.get(work.flow);
+    if (line === undefined) return this.add(work);
+    if (line.question !== undefined) line.question.isDone = true;
+    line.question = undefined;
+    if (answer.type !== 'stored' || (answer.waitedMs ?? 0) > QUICK_MS) return this.add(work);
+    this.#lines.delete(work.flow);
+    for (const one of inOrder(line.held.add(work))) this.send(one);
+  }
+
+  /** The question fails as busy only when the topic seems to hang. */
+  #takeReply(line: Line<Data>, answer: Answer): void {
+    line.question = undefined;
+    if (answer.type === 'failed' && answer.isBusy) for (const work of inOrder(line.held)) work.fail(answer);
+    this.#sendNext(line);
+  }
+
+  #sendNext(line: Line<Data>): void {
+    for (const work of line.held) if (work.isDone) line.held.delete(work);
+    if (line.question !== undefined || line.sent?.isDone === false) return;
+    [line.sent] = inOrder(line.held);
+    if (line.sent === undefined) return;
+    line.held.delete(line.sent);
+    this.send(line.sent);
+  }
+}
+
+/** The peer refuses the copies of a segment unless they come in their order. */
+function inOrder<Data>(works: ReadonlySet<Work<Data>>): Work<Data>[] {
+  return [...works].filter(({ isDone }) => !isDone).sort((a, b) => a.number - b.number);
+}
