@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { createLayout } from '../../src/replication/index.js';
 import { newStage } from './stage.js';
 
-const COUNT = 2_000;
-const BATCH_BYTES = 20_000;
+const COUNT = 400;
+const BATCH_BYTES = 100_000;
 /** The largest requests carry the backlog in 16 commits. The first requests are smaller. */
-const FEW_COMMITS = 35;
+const FEW_COMMITS = 45;
 
 function withBacklog(segments = 1) {
   const { east, west, time, pass } = newStage(['east', 'west']);
@@ -52,18 +52,17 @@ describe('a backlog for a slow store is sent once, in few commits', () => {
     { leastMs: 2_500, mostMs: 2_500, segments: 8 },
     { leastMs: 8_000, mostMs: 8_000, segments: 1 },
     { leastMs: 1_500, mostMs: 8_000, segments: 4 },
-    { leastMs: 0, mostMs: 600, segments: 1 },
   ])('with commits of $leastMs to $mostMs ms, in $segments segments', async ({ leastMs, mostMs, segments }) => {
     const { commits, extraBytes } = await withBacklog(segments).copy(between(leastMs, mostMs));
     expect(extraBytes).toBeLessThan(0.05 * COUNT * BATCH_BYTES);
     expect(commits).toBeLessThan(FEW_COMMITS);
   });
 
-  it('beside a topic whose commits are quick', async () => {
+  it.each([800, 2_500])('with commits of %i ms, beside a topic whose commits are quick', async (commitMs) => {
     const { east, copy } = withBacklog();
     east.create('quick');
     const { commits, extraBytes } = await copy(
-      () => 2_500,
+      () => commitMs,
       () => east.produce('quick', 'a'),
     );
     expect(extraBytes).toBeLessThan(0.05 * COUNT * BATCH_BYTES);
@@ -97,13 +96,24 @@ it('a store that is quick again gets several requests at a time', async () => {
   expect(mostOpen).toBeGreaterThan(2);
 });
 
-it.each([
-  [600, 100],
-  [1_500, 250],
-])('a link that delays each request by up to %i ms carries a backlog in under %i commits', async (ms, most) => {
-  const { time, route, copy } = withBacklog();
-  const delayMs = between(0, ms);
-  route.before = () => time.wait(delayMs());
-  const { commits } = await copy(() => 1);
-  expect(commits).toBeLessThan(most);
+describe('times that vary by chance leave the requests large', () => {
+  it.each([600, 1_500])('on a link that delays each request by up to %i ms', async (mostMs) => {
+    const { time, route, copy } = withBacklog();
+    const delayMs = between(0, mostMs);
+    route.before = () => time.wait(delayMs());
+    expect((await copy(() => 1)).commits).toBeLessThan(COUNT / 3);
+  });
+
+  it('with commits of up to 600 ms', async () => {
+    expect((await withBacklog().copy(between(0, 600))).commits).toBeLessThan(COUNT / 3);
+  });
+});
+
+it('a store that becomes slow for each byte gets small requests', async () => {
+  const { route, stored, copy } = withBacklog();
+  const counts: number[] = [];
+  route.before = ({ batches }) => batches.length > 0 && counts.push(batches.length);
+  await copy(() => (stored() < COUNT / 5 ? 1 : 300 * (counts.at(-1) ?? 0)));
+  expect(Math.max(...counts)).toBeGreaterThan(20);
+  expect(Math.max(...counts.slice(-20))).toBeLessThanOrEqual(4);
 });

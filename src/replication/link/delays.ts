@@ -25,14 +25,15 @@ export class Delays {
   }
 
   /** Returns the delay of a response. `isLeast` says that no request could be smaller. */
-  take(ms: number, isLeast: boolean): number {
+  take(response: TimedResponse, isLeast: boolean): number {
+    const { ms } = response;
     // If even the smallest requests are slow, the way to the peer has become longer.
     this.#baseMs = isLeast ? ms : Math.min(this.#baseMs, ms);
+    this.#remember(response);
     return this.#delayOf(ms);
   }
 
-  /** Takes a response whose request was not small. */
-  remember(response: TimedResponse): void {
+  #remember(response: TimedResponse): void {
     const recent = this.#recent;
     if (recent.push(response) <= RECENT_RESPONSES) return;
     recent.shift();

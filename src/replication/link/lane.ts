@@ -168,7 +168,7 @@ export class Lane<Data> {
   #measure(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number): void {
     // Jobs without copies are quicker than any write, so their time says nothing about a request with copies.
     if (!flight.isFull && flight.slices.every(({ count }) => count === 0)) return;
-    const waitedMs = Math.max(...answers.map((answer) => (answer.type === 'stored' && answer.waitedMs) || 0));
+    const waitedMs = Math.max(...flight.slices.map((slice, i) => waitOf(slice, answers[i] as Answer)));
     this.#limit.takeResponse(flight, elapsedMs, waitedMs);
   }
 
@@ -184,7 +184,7 @@ export class Lane<Data> {
     this.#unanswered.delete(work);
     if (work.hasCopies) work.flow.hangs = 0;
     work.take(answer, slice);
-    this.#slowTopics.takeAnswer(work, answer);
+    this.#slowTopics.takeAnswer(slice, answer);
   }
 
   /** A busy peer says nothing about the job. If the job failed, its loop would blame its batches, and send them one by one. */
@@ -273,6 +273,13 @@ export class Lane<Data> {
       this.#repeat(flight, isPeerWell, waitedMs >= HANG_MS ? failed(problem) : undefined);
     });
   }
+}
+
+/** The time of a job that says nothing about the size of requests. A slow topic has its own size. */
+function waitOf<Data>({ work }: Slice<Data>, answer: Answer): number {
+  if (answer.type !== 'stored') return 0;
+  const { waitedMs = 0, slowMs = 0 } = answer;
+  return work.flow.slowSize === undefined ? waitedMs : waitedMs + slowMs;
 }
 
 function sum<Field extends string>(items: readonly Readonly<Record<Field, number>>[], field: Field): number {

@@ -31,13 +31,15 @@ export function pack<Data>(
     const travelsAlone = work.hasCopies && work.flow.isSuspect;
     if (travelsAlone && slices.length > 0) break;
     if ((onlySmall && work.bytes > SMALL_BYTES) || copies === MAX_COPIES) break;
-    const slice = work.slice(maxBytes - bytes, MAX_COPIES - copies);
+    const room = maxBytes - bytes;
+    const slowBytes = work.flow.slowSize?.bytes ?? Number.POSITIVE_INFINITY;
+    const slice = work.slice(Math.min(room, slowBytes), MAX_COPIES - copies);
     if (slices.length > 0 && bytes + slice.bytes > maxBytes) return { slices, isFull: true };
     queue.serve(slice);
     slices.push(slice);
     bytes += slice.bytes;
     copies += slice.count;
-    const isFull = slice.bytes < work.bytes || bytes > maxBytes;
+    const isFull = (slice.bytes < work.bytes && slowBytes >= room) || bytes > maxBytes;
     if (isFull || travelsAlone) return { slices, isFull };
   }
   return { slices, isFull: false };

@@ -24,8 +24,7 @@ export class RequestLimit {
   #safeBytes: number;
   /** For each failed request, that limit before its failure. */
   readonly #safeBytesBefore = new WeakMap<SizedRequest, number>();
-  readonly #ofLink = new Delays();
-  readonly #withStore = new Delays();
+  readonly #delays = new Delays();
 
   constructor(private readonly maxBytes: number) {
     this.#safeBytes = maxBytes;
@@ -40,36 +39,28 @@ export class RequestLimit {
     return this.#quickBytes;
   }
 
-  /** `waitedMs` is the part of `totalMs` in which the request has waited for the store of the peer. */
-  takeResponse(request: SizedRequest, totalMs: number, waitedMs: number): void {
-    const { bytes, limit, quickBytes, bytesBefore, isFull } = request;
-    const linkMs = Math.max(0, totalMs - waitedMs);
-    const isLeast = isFull && limit <= LEAST_BYTES;
-    const linkDelayMs = this.#ofLink.take(linkMs, isLeast);
-    const totalDelayMs = this.#withStore.take(totalMs, isLeast);
-    // Smaller requests would need even more transactions. So a slow store only keeps further large requests back.
-    const countsStore = quickBytes > this.maxBytes;
-    const delayMs = countsStore ? totalDelayMs : linkDelayMs;
+  /** `waitedMs` is the part of `totalMs` in which the request has waited for other transactions of the peer, or for a slow topic. */
+  takeResponse(
+    { bytes, limit, quickBytes, bytesBefore, isFull }: SizedRequest,
+    totalMs: number,
+    waitedMs: number,
+  ): void {
+    // Smaller requests would need even more transactions. So that wait only keeps further large requests back.
+    const elapsedMs = quickBytes > this.maxBytes ? totalMs : Math.max(0, totalMs - waitedMs);
     // A small request can pass the others, so its speed says nothing about theirs.
     const isLarge = isFull || bytes >= limit * LARGE_PART;
-    // A small request is slow for another reason than its size.
-    const isTooSmall = !isFull && bytes < FIRST_BYTES;
-    const carriedBytes = Math.min(bytesBefore + bytes, quickBytes);
-    if (!isTooSmall) this.#ofLink.remember({ ms: linkMs, loadBytes: bytesBefore + bytes, bytes: carriedBytes });
+    // If it is slow, that has another reason than its size.
+    if (!isLarge && bytes < FIRST_BYTES) return;
+    const loadBytes = bytesBefore + bytes;
+    const response = { ms: elapsedMs, loadBytes, bytes: Math.min(loadBytes, quickBytes) };
+    const delayMs = this.#delays.take(response, isFull && limit <= LEAST_BYTES);
     if (delayMs > MAX_DELAY_MS) {
-      if (isTooSmall) return;
-      const ofLink = Math.max(fittingBytes(carriedBytes, linkDelayMs), this.#ofLink.provenBytes);
-      const fitting = Math.max(
-        LEAST_BYTES,
-        limit / 4,
-        fittingBytes(carriedBytes, delayMs),
-        Math.min(this.maxBytes, ofLink),
-      );
+      const fitting = Math.max(LEAST_BYTES, limit / 4, fittingBytes(response.bytes, delayMs), this.#delays.provenBytes);
       this.#quickBytes = Math.min(this.#quickBytes, fitting);
-    } else if (isLarge && (limit >= quickBytes || bytesBefore + bytes >= quickBytes)) {
-      this.#quickBytes = Math.max(this.#quickBytes, quickBytes * growthAt(countsStore ? totalMs : linkMs, delayMs));
+    } else if (isLarge && (limit >= quickBytes || loadBytes >= quickBytes)) {
+      this.#quickBytes = Math.max(this.#quickBytes, quickBytes * growthAt(elapsedMs, delayMs));
     }
-    if (isFull && linkDelayMs <= MAX_DELAY_MS) {
+    if (isFull && delayMs <= MAX_DELAY_MS) {
       // A request from before a failure must not undo the effect of that failure.
       if (limit > this.#safeBytes) return;
       this.#safeBytes = Math.min(this.maxBytes, Math.max(this.#safeBytes, limit * CAREFUL_GROWTH));

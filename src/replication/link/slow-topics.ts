@@ -3,10 +3,11 @@
  * time. After a refusal, a job without batches finds out when the topic is free.
  */
 import type { Answer, Job } from '../wire/index.js';
-import { Flow, SmallWork, type Work } from './work.js';
+import { SlowSize } from './slow-size.js';
+import { Flow, type Slice, SmallWork, type Work } from './work.js';
 
-/** A topic is no longer slow if the peer has stored its copies within this time. */
-const QUICK_MS = 200;
+/** A topic is slow from a transaction of this time until a quick one. */
+const SLOW_MS = 1_000;
 
 interface Line<Data> {
   readonly held: Set<Work<Data>>;
@@ -43,8 +44,7 @@ export class SlowTopics<Data> {
 
   /** Takes a job whose topic is busy, or may be. `question` is a job that the peer refuses for as long. */
   hold(work: Work<Data>, question: Job): void {
-    const line = this.#lines.get(work.flow) ?? { held: new Set(), sent: undefined, question: undefined };
-    this.#lines.set(work.flow, line);
+    const line = this.#lineOf(work.flow);
     if (line.question === undefined) {
       line.question = new SmallWork(new Flow(), question, (answer: Answer) => this.#takeReply(line, answer));
       this.send(line.question);
@@ -53,14 +53,34 @@ export class SlowTopics<Data> {
   }
 
   /** Call it in the place of `add` when a job has taken an answer, which shows that its topic is free. */
-  takeAnswer(work: Work<Data>, answer: Answer): void {
-    const line = this.#lines.get(work.flow);
-    if (line === undefined) return this.add(work);
-    if (line.question !== undefined) line.question.isDone = true;
-    line.question = undefined;
-    if (answer.type !== 'stored' || (answer.waitedMs ?? 0) > QUICK_MS) return this.add(work);
-    this.#lines.delete(work.flow);
-    for (const one of inOrder(line.held.add(work))) this.send(one);
+  takeAnswer(slice: Slice<Data>, answer: Answer): void {
+    const { work } = slice;
+    const { flow } = work;
+    const line = this.#lines.get(flow);
+    if (line?.question !== undefined) {
+      line.question.isDone = true;
+      line.question = undefined;
+    }
+    const slowMs = answer.type === 'stored' ? answer.slowMs : undefined;
+    if (line !== undefined && answer.type === 'stored' && slowMs === undefined) {
+      this.#lines.delete(flow);
+      flow.slowSize = undefined;
+      for (const one of inOrder(line.held.add(work))) this.send(one);
+      return;
+    }
+    if (slowMs !== undefined && flow.slowSize !== undefined) {
+      flow.slowSize.takeTransaction(slice, slowMs);
+    } else if (slowMs !== undefined && slowMs >= SLOW_MS) {
+      flow.slowSize = new SlowSize();
+      this.#lineOf(flow);
+    }
+    this.add(work);
+  }
+
+  #lineOf(flow: Flow): Line<Data> {
+    const line = this.#lines.get(flow) ?? { held: new Set(), sent: undefined, question: undefined };
+    this.#lines.set(flow, line);
+    return line;
   }
 
   /** The question fails as busy only when the topic seems to hang. */

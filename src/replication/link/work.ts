@@ -1,5 +1,6 @@
 /** A job that waits in a link. A large job travels in slices, one after the other. */
 import type { Answer, Failed, Job, LoadedJob } from '../wire/index.js';
+import type { SlowSize } from './slow-size.js';
 
 /** What the link remembers of one topic between its jobs. */
 export class Flow {
@@ -9,6 +10,8 @@ export class Flow {
   isSuspect = false;
   /** The requests in a row that have hung. Each doubles the patience, because a large batch can simply be slow. */
   hangs = 0;
+  /** Set while the topic is slow on the peer. */
+  slowSize: SlowSize | undefined;
   jobCount = 0;
 
   /** `question` is a job for the topic that costs the peer little. Only the flow of a loop has one. */

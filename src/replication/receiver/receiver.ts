@@ -24,6 +24,9 @@ import { storeCopies } from './store-copies.js';
 import { TopicTurns } from './topic-turns.js';
 import { WriteCheck } from './write-check.js';
 
+/** The sender learns the time of a slower transaction. */
+const QUICK_MS = 200;
+
 /** Connects a receiver to the replication in its process. */
 export interface ReceiverHooks {
   /** Called if the topic has the sender's generation. A write must check the generation again in its transaction. */
@@ -85,13 +88,15 @@ export function receiverWith<Data>(
 
   function storeInTurn(job: StoreJob, batches: readonly Data[], from: string, arrivedMs: number): Promise<Answer> {
     return inTurn(job, from, async (topic) => {
+      const startMs = options.now();
+      const waitedMs = Math.round(startMs - arrivedMs);
       const stored = await storeCopies(store, job, batches, from, () => options.now()).catch((cause: unknown) =>
         writeCheck.explain(topic.name, cause),
       );
       if (stored.type !== 'stored') return stored;
       if (stored.answers.includes('stored')) hooks.onStored?.(topic);
-      const waitedMs = Math.round(options.now() - arrivedMs);
-      return waitedMs > 0 ? { ...stored, waitedMs } : stored;
+      const slowMs = Math.round(options.now() - startMs);
+      return { ...stored, ...(waitedMs > 0 && { waitedMs }), ...(slowMs > QUICK_MS && { slowMs }) };
     });
   }
 

@@ -24,8 +24,10 @@ export interface Stored {
   readonly answers: readonly CopyAnswer[];
   /** A batch in the first run without an answer. `index` counts all batches of the job. */
   readonly rejected?: { readonly index: number; readonly reason: string } | undefined;
-  /** How long the job has waited for other jobs and for its transaction. */
+  /** How long the job has waited for other jobs before its transaction. */
   readonly waitedMs?: number | undefined;
+  /** The time of its transaction, unless that was quick. */
+  readonly slowMs?: number | undefined;
 }
 
 export interface Exchanged {
@@ -150,11 +152,12 @@ function checkedFailure({ reason, isBusy, isUnwritable }: Failed): Failed {
   return isUnwritable === true ? unwritable(reason) : failed(reason);
 }
 
-function checkStored({ answers, rejected, waitedMs }: Stored, { runs }: StoreJob): void {
+function checkStored({ answers, rejected, waitedMs, slowMs }: Stored, { runs }: StoreJob): void {
   if (!Array.isArray(answers) || answers.length > runs.length || !answers.every((one) => COPY_ANSWERS.includes(one))) {
     refuseArgument('the answers of the peer', answers, `at most ${runs.length} answers to copies`);
   }
   if (waitedMs !== undefined) checkInteger('the wait of the job', waitedMs);
+  if (slowMs !== undefined) checkInteger('the time of the transaction', slowMs);
   if (rejected === undefined) return;
   const first = runs.slice(0, answers.length).reduce((sum, { count = 1 }) => sum + count, 0);
   const run = runs[answers.length];
