@@ -51,8 +51,8 @@ export class Lane<Data> {
   readonly #retries: (readonly Slice<Data>[])[] = [];
   /** For each job, the first of the answers in a row that said that the peer is busy. */
   readonly #busySinceMs = new WeakMap<Work<Data>, number>();
-  /** For each job, its slice in a request that has been given up. The late response counts until the job has another answer. */
-  readonly #unanswered = new WeakMap<Work<Data>, Slice<Data>>();
+  /** For each job, the slice that was sent last, until it is answered. The answer to another slice would confirm the wrong copies. */
+  readonly #openSlices = new WeakMap<Work<Data>, Slice<Data>>();
   #lastElapsedMs = 0;
   #isScheduled = false;
   #isWatching = false;
@@ -118,6 +118,7 @@ export class Lane<Data> {
       patienceMs: Math.max(PATIENCE_MS * 2 ** hangs, Math.min(HANG_MS, 3 * this.#lastElapsedMs)),
     };
     this.rate.spend(sum(slices, 'batchBytes'));
+    for (const slice of slices) this.#openSlices.set(slice.work, slice);
     this.#flights.add(flight);
     this.options.clock.start(() => this.#fly(flight));
     if (!this.#isWatching) this.options.clock.start(() => this.#watch());
@@ -157,12 +158,15 @@ export class Lane<Data> {
   /** A job that is still held back need not be sent again. */
   #takeLate(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number | undefined): void {
     this.#limit.takeLateResponse(flight);
-    const awaited = flight.slices.filter((slice, i) => {
-      const { work } = slice;
-      return answers[i]?.type !== 'failed' && this.#unanswered.get(work) === slice && this.#slowTopics.holds(work);
-    });
+    const awaited: [Slice<Data>, Answer][] = [];
+    // All leave their lines first, because each answer sends the next job of its line.
+    for (const [i, slice] of flight.slices.entries()) {
+      const answer = answers[i] as Answer;
+      if (answer.type === 'failed' || this.#openSlices.get(slice.work) !== slice) continue;
+      if (this.#slowTopics.remove(slice.work)) awaited.push([slice, answer]);
+    }
     if (awaited.length > 0 && elapsedMs !== undefined) this.#measure(flight, answers, elapsedMs);
-    for (const slice of awaited) this.#take(slice, answers[flight.slices.indexOf(slice)] as Answer);
+    for (const [slice, answer] of awaited) this.#take(slice, answer);
   }
 
   #measure(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number): void {
@@ -174,14 +178,14 @@ export class Lane<Data> {
 
   #take(slice: Slice<Data>, answer: Answer): void {
     const { work } = slice;
-    if (work.isDone) return;
+    if (work.isDone || this.#openSlices.get(work) !== slice) return;
     if (answer.type === 'failed') {
       // If the peer's whole store is down, that is one failure of the link, and not one for each topic.
       this.gate.verify((isPeerWell) => (isPeerWell ? this.#takeFailure(work, answer) : this.add(work)));
       return;
     }
     this.#busySinceMs.delete(work);
-    this.#unanswered.delete(work);
+    this.#openSlices.delete(work);
     if (work.hasCopies) work.flow.hangs = 0;
     work.take(answer, slice);
     this.#slowTopics.takeAnswer(slice, answer);
@@ -234,7 +238,6 @@ export class Lane<Data> {
     for (const slice of slices) {
       const { work } = slice;
       const { flow } = work;
-      this.#unanswered.set(work, slice);
       if (flow.question === undefined || (slice.bytes <= SMALL_BYTES && !this.#slowTopics.has(flow))) {
         small.push(slice);
       } else {

@@ -26,8 +26,9 @@ export class SlowTopics<Data> {
     return this.#lines.has(flow);
   }
 
-  holds(work: Work<Data>): boolean {
-    return this.#lines.get(work.flow)?.held.has(work) ?? false;
+  /** Takes a job out of its line. Returns false if it was not held back. */
+  remove(work: Work<Data>): boolean {
+    return this.#lines.get(work.flow)?.held.delete(work) ?? false;
   }
 
   /** Sends a job at once, or in its turn. A job that is done makes way for the next. */
