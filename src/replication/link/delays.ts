@@ -1,4 +1,4 @@
-/** Tells the delay that the bytes of a request cause from a delay that has another cause: the distance to the peer, or chance. */
+/** Finds the part of a delay that the bytes of a request have caused. The distance to the peer and chance cause the rest. */
 import { TICK_MS } from '../../modules/tasks/index.js';
 
 /** A request may take this much longer than the quickest request. */
