@@ -270,6 +270,16 @@ describe('the failures of a link', () => {
     expect(refused / stage.requests.length).toBeLessThan(0.2);
   });
 
+  it('a call that hangs for its size is divided after its second try', async () => {
+    const stage = linked();
+    const { copy } = stage.topic('t');
+    await stage.run(copy(filler(1_000, 1_000)));
+    stage.transport = (request) => (bytesOf(request) > 50_000 ? never() : stage.receive(request));
+    void copy(filler(60, 1_000), 1_000);
+    await stage.pass(10_000);
+    expect(stage.store.data('t')).toHaveLength(1_060);
+  });
+
   it('a batch that the transport cannot carry fails only its own call, and then travels alone', async () => {
     const stage = linked();
     stage.transport = (request) => {

@@ -234,19 +234,21 @@ export class Lane<Data> {
 
   /** The peer may still be storing these slices. A large one is sent again only when its topic is free, and then alone. */
   #repeatHung(slices: readonly Slice<Data>[]): void {
-    const small: Slice<Data>[] = [];
+    const atOnce: Slice<Data>[] = [];
     for (const slice of slices) {
       const { work } = slice;
       const { flow } = work;
-      if (flow.question === undefined || (slice.bytes <= SMALL_BYTES && !this.#slowTopics.has(flow))) {
-        small.push(slice);
+      const isCheap = slice.bytes <= SMALL_BYTES && !this.#slowTopics.has(flow);
+      // If it hangs again although its topic was free, its size can be the cause.
+      if (flow.question === undefined || isCheap || flow.hangs > 1) {
+        atOnce.push(slice);
       } else {
         flow.isSuspect ||= slice.bytes > SMALL_BYTES;
         this.#slowTopics.hold(work, flow.question);
       }
     }
-    const halves = halvesOf(small);
-    if (small.length > 0) this.#retries.push(...(halves.length > 0 ? halves : [small]));
+    const halves = halvesOf(atOnce);
+    if (atOnce.length > 0) this.#retries.push(...(halves.length > 0 ? halves : [atOnce]));
   }
 
   async #watch(): Promise<void> {
