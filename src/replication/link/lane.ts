@@ -6,9 +6,10 @@ import { FairQueue } from './fair-queue.js';
 import type { Gate } from './gate.js';
 import { JobLimit } from './job-limit.js';
 import type { LinkOptions } from './options.js';
-import { halvesOf, type Packed, pack } from './packing.js';
+import { halvesOf, type Packed, pack, SMALL_BYTES } from './packing.js';
 import type { Rate } from './rate.js';
 import { RequestLimit, type SizedRequest } from './request-limit.js';
+import { SlowTopics } from './slow-topics.js';
 import { carry } from './transport.js';
 import type { Slice, Work } from './work.js';
 
@@ -39,6 +40,10 @@ interface Flight<Data> extends SizedRequest {
 
 export class Lane<Data> {
   readonly #queue = new FairQueue<Data>();
+  readonly #slowTopics = new SlowTopics<Data>((work) => {
+    this.#queue.add(work);
+    this.schedule();
+  });
   readonly #limit: RequestLimit;
   readonly #jobLimit = new JobLimit();
   readonly #flights = new Set<Flight<Data>>();
@@ -46,6 +51,8 @@ export class Lane<Data> {
   readonly #retries: (readonly Slice<Data>[])[] = [];
   /** For each job, the first of the answers in a row that said that the peer is busy. */
   readonly #busySinceMs = new WeakMap<Work<Data>, number>();
+  /** For each job, the slice that was sent last, until it is answered. The answer to another slice would confirm the wrong copies. */
+  readonly #openSlices = new WeakMap<Work<Data>, Slice<Data>>();
   #lastElapsedMs = 0;
   #isScheduled = false;
   #isWatching = false;
@@ -60,9 +67,7 @@ export class Lane<Data> {
   }
 
   add(work: Work<Data>): void {
-    if (work.isDone) return;
-    this.#queue.add(work);
-    this.schedule();
+    this.#slowTopics.add(work);
   }
 
   /** Sends without a timer, but after the running code, so that the jobs of one burst share a request. */
@@ -113,6 +118,7 @@ export class Lane<Data> {
       patienceMs: Math.max(PATIENCE_MS * 2 ** hangs, Math.min(HANG_MS, 3 * this.#lastElapsedMs)),
     };
     this.rate.spend(sum(slices, 'batchBytes'));
+    for (const slice of slices) this.#openSlices.set(slice.work, slice);
     this.#flights.add(flight);
     this.options.clock.start(() => this.#fly(flight));
     if (!this.#isWatching) this.options.clock.start(() => this.#watch());
@@ -133,7 +139,7 @@ export class Lane<Data> {
       this.#jobLimit.takeResponse(jobs.length, elapsedMs);
     }
     if (!this.#flights.has(flight)) {
-      if ('value' in outcome) this.#limit.takeLateResponse(flight);
+      if ('value' in outcome) this.#takeLate(flight, outcome.value, isTimed ? elapsedMs : undefined);
       return;
     }
     if ('cause' in outcome) {
@@ -149,42 +155,61 @@ export class Lane<Data> {
     this.schedule();
   }
 
+  /** A job that is still held back need not be sent again. */
+  #takeLate(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number | undefined): void {
+    this.#limit.takeLateResponse(flight);
+    const awaited: [Slice<Data>, Answer][] = [];
+    // All leave their lines first, because each answer sends the next job of its line.
+    for (const [i, slice] of flight.slices.entries()) {
+      const answer = answers[i] as Answer;
+      if (answer.type === 'failed' || this.#openSlices.get(slice.work) !== slice) continue;
+      if (this.#slowTopics.remove(slice.work)) awaited.push([slice, answer]);
+    }
+    if (awaited.length > 0 && elapsedMs !== undefined) this.#measure(flight, answers, elapsedMs);
+    for (const [slice, answer] of awaited) this.#take(slice, answer);
+  }
+
   #measure(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number): void {
     // Jobs without copies are quicker than any write, so their time says nothing about a request with copies.
     if (!flight.isFull && flight.slices.every(({ count }) => count === 0)) return;
-    const waitedMs = Math.max(...answers.map((answer) => (answer.type === 'stored' && answer.waitedMs) || 0));
+    const waitedMs = Math.max(...flight.slices.map((slice, i) => waitOf(slice, answers[i] as Answer)));
     this.#limit.takeResponse(flight, elapsedMs, waitedMs);
   }
 
   #take(slice: Slice<Data>, answer: Answer): void {
     const { work } = slice;
-    if (work.isDone) return;
+    if (work.isDone || this.#openSlices.get(work) !== slice) return;
     if (answer.type === 'failed') {
       // If the peer's whole store is down, that is one failure of the link, and not one for each topic.
       this.gate.verify((isPeerWell) => (isPeerWell ? this.#takeFailure(work, answer) : this.add(work)));
       return;
     }
     this.#busySinceMs.delete(work);
+    this.#openSlices.delete(work);
     if (work.hasCopies) work.flow.hangs = 0;
     work.take(answer, slice);
-    this.add(work);
+    this.#slowTopics.takeAnswer(slice, answer);
   }
 
   /** A busy peer says nothing about the job. If the job failed, its loop would blame its batches, and send them one by one. */
   #takeFailure(work: Work<Data>, failure: Failed): void {
     if (work.isDone) return;
+    const { question } = work.flow;
+    if (failure.isBusy && question !== undefined) return this.#slowTopics.hold(work, question);
     const { clock } = this.options;
     const sinceMs = this.#busySinceMs.get(work) ?? clock.nowMs;
     const waitedMs = clock.nowMs - sinceMs;
-    if (!failure.isBusy || waitedMs >= HANG_MS) {
-      work.fail(failure);
-      return;
-    }
+    if (!failure.isBusy || waitedMs >= HANG_MS) return this.#fail(work, failure);
     this.#busySinceMs.set(work, sinceMs);
     clock.start(async () => {
       await clock.sleep(Math.max(BUSY_PAUSE.leastMs, waitedMs * BUSY_PAUSE.partOfTime));
       this.add(work);
     });
+  }
+
+  #fail(work: Work<Data>, failure: Failed): void {
+    work.fail(failure);
+    this.add(work);
   }
 
   /** Ends a request that has failed or hangs. Without a `failure`, even its smallest form gets another try. */
@@ -201,9 +226,29 @@ export class Lane<Data> {
     const halves = halvesOf(slices);
     if (!flight.isRetry && halves.length > 0) this.#limit.takeFailure(flight);
     if (isAlone) first.work.flow.isSuspect = true;
-    if (halves.length > 0) this.#retries.push(...halves);
-    else if (isAlone && failure !== undefined) first.work.fail(failure);
+    if (failure === undefined) this.#repeatHung(slices);
+    else if (halves.length > 0) this.#retries.push(...halves);
+    else if (isAlone) this.#fail(first.work, failure);
     else this.#retries.push(slices);
+  }
+
+  /** The peer may still be storing these slices. A large one is sent again only when its topic is free, and then alone. */
+  #repeatHung(slices: readonly Slice<Data>[]): void {
+    const atOnce: Slice<Data>[] = [];
+    for (const slice of slices) {
+      const { work } = slice;
+      const { flow } = work;
+      const isCheap = slice.bytes <= SMALL_BYTES && !this.#slowTopics.has(flow);
+      // If it hangs again although its topic was free, its size can be the cause.
+      if (flow.question === undefined || isCheap || flow.hangs > 1) {
+        atOnce.push(slice);
+      } else {
+        flow.isSuspect ||= slice.bytes > SMALL_BYTES;
+        this.#slowTopics.hold(work, flow.question);
+      }
+    }
+    const halves = halvesOf(atOnce);
+    if (atOnce.length > 0) this.#retries.push(...(halves.length > 0 ? halves : [atOnce]));
   }
 
   async #watch(): Promise<void> {
@@ -233,6 +278,13 @@ export class Lane<Data> {
       this.#repeat(flight, isPeerWell, waitedMs >= HANG_MS ? failed(problem) : undefined);
     });
   }
+}
+
+/** The time of a job that says nothing about the size of requests. A slow topic has its own size. */
+function waitOf<Data>({ work }: Slice<Data>, answer: Answer): number {
+  if (answer.type !== 'stored') return 0;
+  const { waitedMs = 0, slowMs = 0 } = answer;
+  return work.flow.slowSize === undefined ? waitedMs : waitedMs + slowMs;
 }
 
 function sum<Field extends string>(items: readonly Readonly<Record<Field, number>>[], field: Field): number {

@@ -1,10 +1,8 @@
 /** The size of the next request. It grows while that costs no time, because a quiet topic's message waits for the requests before it. */
-import { TICK_MS } from '../../modules/tasks/index.js';
+import { Delays, fittingBytes, MAX_DELAY_MS } from './delays.js';
 
 const FIRST_BYTES = 16 * 1024;
 const LEAST_BYTES = 2 * 1024;
-/** A request may take this much longer than the quickest request. */
-const MAX_DELAY_MS = 2 * TICK_MS;
 const CAREFUL_GROWTH = 1.125;
 const LARGE_PART = 3 / 4;
 
@@ -26,8 +24,7 @@ export class RequestLimit {
   #safeBytes: number;
   /** For each failed request, that limit before its failure. */
   readonly #safeBytesBefore = new WeakMap<SizedRequest, number>();
-  /** The time of a request that has not waited for other bytes. */
-  #baseMs = Number.POSITIVE_INFINITY;
+  readonly #delays = new Delays();
 
   constructor(private readonly maxBytes: number) {
     this.#safeBytes = maxBytes;
@@ -42,7 +39,7 @@ export class RequestLimit {
     return this.#quickBytes;
   }
 
-  /** `waitedMs` is the part of `totalMs` in which the request has waited for other transactions of the peer. */
+  /** `waitedMs` is the part of `totalMs` in which the request has waited for other transactions of the peer, or for a slow topic. */
   takeResponse(
     { bytes, limit, quickBytes, bytesBefore, isFull }: SizedRequest,
     totalMs: number,
@@ -50,21 +47,17 @@ export class RequestLimit {
   ): void {
     // Smaller requests would need even more transactions. So that wait only keeps further large requests back.
     const elapsedMs = quickBytes > this.maxBytes ? totalMs : Math.max(0, totalMs - waitedMs);
-    // If even the smallest requests are slow, the way to the peer has become longer.
-    this.#baseMs = isFull && limit <= LEAST_BYTES ? elapsedMs : Math.min(this.#baseMs, elapsedMs);
-    const delayMs = elapsedMs - this.#baseMs;
     // A small request can pass the others, so its speed says nothing about theirs.
     const isLarge = isFull || bytes >= limit * LARGE_PART;
+    // If it is slow, that has another reason than its size.
+    if (!isLarge && bytes < FIRST_BYTES) return;
+    const loadBytes = bytesBefore + bytes;
+    const response = { ms: elapsedMs, loadBytes, bytes: Math.min(loadBytes, quickBytes) };
+    const delayMs = this.#delays.take(response, isFull && limit <= LEAST_BYTES);
     if (delayMs > MAX_DELAY_MS) {
-      // A small request is slow for another reason than its size.
-      if (!isFull && bytes < FIRST_BYTES) return;
-      const fitting = Math.max(
-        LEAST_BYTES,
-        limit / 4,
-        (Math.min(bytesBefore + bytes, quickBytes) * MAX_DELAY_MS) / delayMs,
-      );
+      const fitting = Math.max(LEAST_BYTES, limit / 4, fittingBytes(response.bytes, delayMs), this.#delays.provenBytes);
       this.#quickBytes = Math.min(this.#quickBytes, fitting);
-    } else if (isLarge && (limit >= quickBytes || bytesBefore + bytes >= quickBytes)) {
+    } else if (isLarge && (limit >= quickBytes || loadBytes >= quickBytes)) {
       this.#quickBytes = Math.max(this.#quickBytes, quickBytes * growthAt(elapsedMs, delayMs));
     }
     if (isFull && delayMs <= MAX_DELAY_MS) {
