@@ -119,8 +119,12 @@ export class ConfirmedCursors {
  * written a cursor. The new owner may have loaded a stale cursor, so its first write can move the stored cursor backwards.
  */
 export function finalRecords(records: ReadonlyMap<number, CursorRecord>): ReadonlyMap<number, CursorRecord> {
-  const isFinal = ([id, { session }]: [number, CursorRecord]) => (records.get(claimIdOf(id))?.session ?? 0) <= session;
-  return new Map([...records].filter(isFinal));
+  return new Map([...records].filter(([id]) => !hasLaterClaim(records, id)));
+}
+
+/** True if a process has claimed a segment after the last write of its cursor. */
+export function hasLaterClaim(records: ReadonlyMap<number, CursorRecord>, segmentId: number): boolean {
+  return (records.get(claimIdOf(segmentId))?.session ?? 0) > (records.get(segmentId)?.session ?? 0);
 }
 
 /**

@@ -4,7 +4,7 @@ import { ACCEPTED_ID, hasStartedChild, recordOf, resetSessionOf, TOPIC_ID } from
 import type { Segment } from '../../modules/layout/index.js';
 import { ABORTED, orUndefined } from '../../platform/index.js';
 import type { CursorStore } from '../../ports/index.js';
-import { claimedSessionOf, claimIdOf } from '../recovery/sessions.js';
+import { claimedSessionOf, hasLaterClaim } from '../recovery/sessions.js';
 import { type ClaimHost, shareSegment } from './claims.js';
 import type { Ownership, OwnershipHost } from './ownership.js';
 
@@ -84,8 +84,7 @@ export class SharedOwnership implements Ownership {
     if (segment === undefined || segment.state === 'active') return false;
     if (this.isDoubted(segment.segmentId)) return false;
     const { records } = this.host;
-    const record = recordOf(segment, records);
-    return record?.drained === true && (records.get(claimIdOf(segment.segmentId))?.session ?? 0) <= record.session;
+    return recordOf(segment, records)?.drained === true && !hasLaterClaim(records, segment.segmentId);
   }
 
   private async isAcknowledged(segmentId: number): Promise<boolean> {
@@ -119,10 +118,13 @@ export class SharedOwnership implements Ownership {
     for (const id of candidates) host.run(id, review(id));
   }
 
-  /** Competes again for the segments that this process has drained, if their cursors were removed or have moved back. */
+  /**
+   * Competes again for the segments that this process has drained, if their cursors were removed or have moved back. So it does after
+   * a later claim: if that process ends before it writes the cursor, the pin cannot advance until another one does.
+   */
   private reviewReleased(): void {
-    const { host } = this;
-    for (const id of this.released) if (!host.records.get(id)?.drained) this.takeUpAgain(id);
+    const { records } = this.host;
+    for (const id of this.released) if (!records.get(id)?.drained || hasLaterClaim(records, id)) this.takeUpAgain(id);
   }
 
   private takeUpAgain(segmentId: number): void {
