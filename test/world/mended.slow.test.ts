@@ -17,6 +17,7 @@ import { World } from './world.js';
 
 const KEEPS_ALL = { ...PLAIN.policies, retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } };
 const LONG_LEDGERS = { ...PLAIN.broker, entriesPerLedger: 5_000 };
+const MOVE = { move: { partitions: 0, destination: { segments: 1 } }, segments: { a: 1, b: 0 }, policies: KEEPS_ALL };
 
 class Stage extends World {
   /** Lets something happen, and gives the program three seconds to react. */
@@ -58,6 +59,23 @@ class Stage extends World {
     return this.broker(cluster).controller.segmentsOf(TOPIC)[0]?.subscriptions.get(name);
   }
 
+  /** Begins a split, which pauses for a time after it has created the children. */
+  splitSlowly(cluster: string, pauseMs: number): void {
+    const broker = this.broker(cluster);
+    const { later } = broker;
+    broker.later = (_, run) => later.call(broker, pauseMs, run);
+    this.happen(at(0, 'split', cluster));
+    broker.later = later;
+  }
+
+  /** For each segment, whether it has the subscription that retains the copies of a move. */
+  keepers(): readonly boolean[] {
+    const segments = this.broker('b').controller.segmentsOf(TOPIC);
+    return segments.map(({ subscriptions }) =>
+      [...subscriptions.keys()].some((name) => name.startsWith('isthmus.keep.')),
+    );
+  }
+
   expectEachOnce(): void {
     const missing = this.workingDirections.flatMap((one) => missingOf(this, one)).map(({ payload }) => payload);
     expect([...this.violations.values(), ...judgeMessages(this), ...missing]).toEqual([]);
@@ -77,16 +95,12 @@ function scenario(title: string, mix: Partial<Mix>, course: (stage: Stage) => Pr
   });
 }
 
-scenario(
-  'a move replaces a terminated segment of its destination',
-  { move: { partitions: 0, destination: { segments: 1 } }, segments: { a: 1, b: 0 } },
-  async (stage) => {
-    await stage.step('terminateSegment', 'b');
-    await stage.step('produce');
-    await stage.loop.run(60_000);
-    stage.expectEachOnce();
-  },
-);
+scenario('a move replaces a terminated segment of its destination', MOVE, async (stage) => {
+  await stage.step('terminateSegment', 'b');
+  await stage.step('produce');
+  await stage.loop.run(60_000);
+  stage.expectEachOnce();
+});
 
 scenario(
   'a failover is prepared while a third cluster is gone',
@@ -149,18 +163,65 @@ scenario(
 
 scenario('`end` deletes the subscription from a segment that is being created', {}, async (stage) => {
   await stage.step('stopProcess', 'a', { ms: 60_000 });
-  const source = stage.broker('a');
-  // The split pauses for half a second after it has created the children.
-  const { later } = source;
-  source.later = (_, run) => later.call(source, 500, run);
-  stage.happen(at(0, 'split', 'a'));
-  source.later = later;
+  stage.splitSlowly('a', 500);
   const direction = { topic: TOPIC, from: 'a', to: 'b', subscriptionPrefix: 'isthmus' };
   new Process(stage.loop, 'end').after(0, () => {
     void new DirectionRecords({ ...direction, clusters: stage.product.connect('end') }).remove();
   });
   await stage.loop.run(5_000);
   expect([...leftAfterEnd(stage)]).toEqual([]);
+});
+
+scenario('`end` deletes the keeper of a move from a segment that is being created', MOVE, async (stage) => {
+  await stage.step('stopProcess', 'a', { ms: 60_000 });
+  const { controller } = stage.broker('b');
+  const { unsubscribe } = controller;
+  controller.unsubscribe = (topic, name) => {
+    if (name.startsWith('isthmus.keep.')) {
+      controller.unsubscribe = unsubscribe;
+      stage.splitSlowly('b', 500);
+    }
+    unsubscribe.call(controller, topic, name);
+  };
+  const direction = { topic: TOPIC, as: TOPIC, from: 'a', to: 'b', subscriptionPrefix: 'isthmus' };
+  new Process(stage.loop, 'end').after(0, () => {
+    void new DirectionRecords({ ...direction, clusters: stage.product.connect('end') }).remove();
+  });
+  await stage.loop.run(5_000);
+  expect(stage.keepers()).toEqual([false, false, false]);
+});
+
+/** Cuts the move over during a split of its destination, and waits until the layout has changed. */
+async function cutOverDuringSplit(stage: Stage): Promise<void> {
+  stage.splitSlowly('b', 60_000);
+  stage.cutovers.cutOver(TOPIC);
+  await stage.loop.run(50_000);
+  expect([stage.record.cutovers.get(TOPIC)?.isDone, stage.keepers()]).toEqual([true, [false]]);
+  await stage.loop.run(20_000);
+}
+
+scenario('the segments that are being created during a cut-over lose the keeper and the pin', MOVE, async (stage) => {
+  await cutOverDuringSplit(stage);
+  expect(stage.keepers()).toEqual([false, false, false]);
+  await stage.loop.run(60_000);
+  const segments = stage.broker('b').controller.segmentsOf(TOPIC);
+  expect(segments.flatMap(({ subscriptions }) => [...subscriptions.keys()])).toEqual([]);
+});
+
+scenario('an undo has its keeper, although the deletion of an inherited one arrives late', MOVE, async (stage) => {
+  await cutOverDuringSplit(stage);
+  const { controller } = stage.broker('b');
+  const { subscribe } = controller;
+  // The deletion takes effect right after the undo has created the keeper.
+  controller.subscribe = (topic, layout, name, type) => {
+    const result = subscribe.call(controller, topic, layout, name, type);
+    controller.subscribe = subscribe;
+    controller.unsubscribe(topic, name);
+    return result;
+  };
+  stage.cutovers.undo(TOPIC);
+  await stage.loop.run(30_000);
+  expect([controller.subscribe === subscribe, stage.keepers()]).toEqual([true, [false, true, true]]);
 });
 
 scenario(

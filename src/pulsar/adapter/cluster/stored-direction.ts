@@ -112,7 +112,12 @@ export class DirectionRecords {
 
   async remove(only?: 'subscriptions'): Promise<void> {
     const topics = await this.topics();
-    const unsubscribe = () => this.unsubscribeAll(topics, [this.subscription, this.startMark]);
+    const unsubscribe = async () => {
+      await this.unsubscribeAll(topics, [this.subscription, this.startMark]);
+      if (only !== undefined || this.options.as === undefined || this.destination === undefined) return;
+      const keeper = keeperOf(this.options.subscriptionPrefix, this.options);
+      await this.unsubscribe(this.destination.admin, topics.destination, keeper);
+    };
     await unsubscribe();
     // A segment that is being created has inherited the subscriptions. A deletion reaches it only when the layout names it.
     await new Promise<void>((end) => systemTimer(LAYOUT_CHANGE_MS, end));
@@ -129,8 +134,6 @@ export class DirectionRecords {
     for (const segmentId of await state.paused(store)) await state.resume(store, segmentId);
     for (const name of [...(await state.loadSubscriptions(store)).keys()]) await state.writeSubscription(store, name);
     if (this.options.as === undefined) return;
-    const keeper = keeperOf(this.options.subscriptionPrefix, this.options);
-    await this.unsubscribe(this.destination.admin, topics.destination, keeper);
     const records = new MoveRecords(state, store);
     const cutover = await records.cutover();
     // The applications have not left the source, so they need their rights again.

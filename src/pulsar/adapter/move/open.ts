@@ -11,6 +11,7 @@ import { cutoverPorts } from './cutover.js';
 import { keepWritable } from './destination-repair.js';
 import { StallWatch } from './destination-stalls.js';
 import { Fence } from './fence.js';
+import { removeInheritedKeepers } from './inherited-keeper.js';
 import { inspectMove, type Shape } from './inspect.js';
 import { createByConsumer, MoveInventory } from './inventory/index.js';
 import { type Begun, isSameTopic, MoveRecords, markOf } from './record.js';
@@ -41,9 +42,9 @@ export async function openMove(
   const properties = () => inventory.firstProperties(source.topic);
   const found = plan.destination ?? (await create(to.admin, move.as, plan.shape, properties, context));
   if (isNew) await restored(to.admin, found);
-  if (((await records.cutover())?.stage ?? 'fencing') === 'fencing') {
-    await topicRequests(to.admin, found.topic).ensureSubscription(keeperOf(subscriptionPrefix, move));
-  }
+  const keeper = keeperOf(subscriptionPrefix, move);
+  const requests = topicRequests(to.admin, found.topic);
+  if (((await records.cutover())?.stage ?? 'fencing') === 'fencing') await requests.ensureSubscription(keeper);
   // Until it has that subscription, a broker can delete the idle destination, and create it again.
   const destination = isNew ? await existing(to.admin, found.topic) : found;
   if (isNew) await subscribe(from, source, names.subscription);
@@ -73,6 +74,7 @@ export async function openMove(
   const stalls = new StallWatch({ move, to, clusterNamed });
   const isWatched = () => context.isLeader() && inventory.isDestinationReplicated;
   if (isClassic(destination.topic)) void stalls.run(isWatched, closing.signal);
+  else void removeInheritedKeepers({ keeper, requests, layouts: target.layouts, records }, closing.signal);
   return {
     source: Object.assign(statusOf(origin), {
       connect: (_, notify, nearCluster) =>

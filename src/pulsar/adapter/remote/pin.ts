@@ -33,6 +33,14 @@ interface Pinned {
   readonly registered: Promise<OpenFailure | undefined>;
 }
 
+interface Release {
+  readonly atMs: number;
+  /** The count of lost connections before the deletion. */
+  readonly lost: number | undefined;
+  /** The newest segment before the deletion. A segment that was being created has inherited the pin, and the deletion has missed it. */
+  readonly newestId: number;
+}
+
 export class TopicPin implements RemotePin {
   readonly consumers: PinConsumers;
   /** The segments for which `end` was called before. */
@@ -46,8 +54,8 @@ export class TopicPin implements RemotePin {
   private readonly holders = { now: 0, ever: 0 };
   private usedAtMs = Number.NEGATIVE_INFINITY;
   private releasing: Promise<unknown> = Promise.resolve();
-  /** When this process deleted the pin, and its count of lost connections then. Undefined if it has used the pin since. */
-  private released: { readonly atMs: number; readonly lost: number | undefined } | undefined;
+  /** Undefined if this process has used the pin since it deleted it. */
+  private released: Release | undefined;
 
   constructor(private readonly place: PinPlace & { readonly requests: TopicRequests }) {
     this.consumers = new PinConsumers(place);
@@ -91,9 +99,11 @@ export class TopicPin implements RemotePin {
   }
 
   async release(isUnused: () => Promise<boolean>): Promise<boolean> {
-    const { client, clock, requests, subscription } = this.place;
+    const { client, clock, requests, subscription, topics } = this.place;
+    const newestId = Math.max(...(await topics.all()).keys());
     const [released, lost] = [this.released, client.lostConnections?.()];
-    if (released !== undefined && released.lost === lost && clock.now() - released.atMs < RELEASED_MS) return true;
+    const isUnchanged = released !== undefined && released.lost === lost && released.newestId === newestId;
+    if (isUnchanged && clock.now() - released.atMs < RELEASED_MS) return true;
     const { now, ever } = this.holders;
     if (now > 0 || !(await isUnused()) || this.holders.ever !== ever) return false;
     const { ensured } = this;
@@ -102,7 +112,7 @@ export class TopicPin implements RemotePin {
       const wasConnected = await this.consumers.disconnect();
       // Brokers log an error if a subscription that does not exist is deleted.
       if (wasConnected || (await requests.hasSubscription(subscription))) await this.delete();
-      this.released = { atMs: clock.now(), lost };
+      this.released = { atMs: clock.now(), lost, newestId };
     });
     this.releasing = deleting.catch(() => undefined);
     await deleting;
