@@ -112,6 +112,7 @@ export function stageOf(brokers: Record<'east' | 'west', Broker>, { isPrepared =
   if (isPrepared && !lacksTopic) west.subscribe();
   const notices: string[] = [];
   let supervisor: ReturnType<typeof createSupervisor> | undefined;
+  let active: string | undefined;
   const command = (source: Site, answer: boolean) => {
     const from = source.connect(`command${Date.now()}`);
     const to = (source === east ? west : east).connect(`command${Date.now()}`);
@@ -132,6 +133,7 @@ export function stageOf(brokers: Record<'east' | 'west', Broker>, { isPrepared =
       const topics = { [TOPIC]: { subscriptions: [APP], convergeLayouts: false, ...settings } };
       const started = createSupervisor({ clusters }, { codecs: CODECS, topics });
       supervisor = started;
+      active = settings.active;
       started.start();
       void (async () => {
         for await (const event of started)
@@ -144,7 +146,7 @@ export function stageOf(brokers: Record<'east' | 'west', Broker>, { isPrepared =
       await this.start(settings);
     },
     switchFrom: (site: Site, { yes = false, isDryRun = false } = {}) =>
-      switchConsumers({ ...command(site, yes), isDryRun }),
+      switchConsumers({ ...command(site, yes), isDryRun, active }),
     lose: (site: Site, yes = false) => replaceLost({ ...command(site, yes), lost: site.name }),
     resync(active: Site, more = {}) {
       const { from, to } = command(active, false);

@@ -64,6 +64,18 @@ describe.each([{}, ACTIVE])('with the settings %j', (settings) => {
 });
 
 describe('a subscription that the standby has already', () => {
+  story(
+    'needs a confirmation for a switch with swapped clusters after a drill',
+    { ...ACTIVE, isPrepared: true },
+    async ({ east, west, switchFrom }) => {
+      await west.consume(10);
+      await expect(switchFrom(west)).rejects.toThrow(REFUSAL);
+      expect(east.backlog()).toBe(10);
+      await switchFrom(west, { yes: true });
+      expect(east.backlog()).toBe(0);
+    },
+  );
+
   story('keeps the backlog of an idle job until a resync', { ...ACTIVE, isPrepared: true }, async (stage) => {
     const { east, west, problems } = stage;
     await east.consume(10);

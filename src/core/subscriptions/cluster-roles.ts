@@ -3,7 +3,15 @@
  * (standby-rule.ts). Each cluster stores a copy, and the copies are joined when they are read.
  */
 import { integer, list, optional, plain, record, text, versioned } from '../forms/index.js';
-import { type ClusterFacts, isSureMirror, isUsed, maySwitchUnasked, type RoleDecision } from './standby-rule.js';
+import {
+  type ClusterFacts,
+  isActiveSource,
+  isSureMirror,
+  isUsed,
+  maySwitchUnasked,
+  type RoleDecision,
+  type RoleFacts,
+} from './standby-rule.js';
 
 interface Baseline {
   readonly cluster: string;
@@ -235,12 +243,17 @@ export function afterDecision(
 
 /**
  * True if a planned switch that acknowledges messages needs no confirmation. The command says that the consumers were on `from`,
- * so a trace of them there is evidence enough.
+ * so a trace of them there is evidence enough, unless the setting `active` names another cluster.
  */
-export function maySwitch(roles: ClusterRoles, from: ConsumerReport, to: ConsumerReport, isByPattern = false): boolean {
+export function maySwitch(
+  roles: ClusterRoles,
+  from: ConsumerReport,
+  to: ConsumerReport,
+  { setting, isByPattern }: Partial<Pick<RoleFacts, 'setting' | 'isByPattern'>> = {},
+): boolean {
   const isProcessed = from.isProcessed || from.hadConsumers || roles.used.includes(from.cluster);
   const difference = isAccountedFor({ ...from, isProcessed }, to) ? 'processed' : 'unproven';
-  const isActive = roles.active === undefined ? undefined : roles.active === from.cluster;
+  const isActive = isActiveSource(from.cluster, { stored: roles.active, setting });
   return maySwitchUnasked(
     isActive,
     { ...factsOf(roles, to), ...originalOf(roles, to.cluster), difference },

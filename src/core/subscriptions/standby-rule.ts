@@ -208,8 +208,20 @@ export function isSureMirror(one: ClusterFacts): boolean {
 }
 
 /**
+ * Whether the source of a switch is the active cluster; undefined if nothing shows it. Without a stored role, the setting can only
+ * speak against that: consumers on a cluster that it does not name may have been a drill.
+ */
+export function isActiveSource(
+  from: string,
+  { stored, setting }: Pick<RoleFacts, 'stored' | 'setting'>,
+): boolean | undefined {
+  if (stored !== undefined) return stored === from;
+  return setting === undefined || setting === from ? undefined : false;
+}
+
+/**
  * True if a switch may acknowledge on `to` without a question. `isActive` says whether its source is the active cluster, and is
- * undefined without a stored role. `to.difference` compares the two.
+ * undefined if nothing shows it. `to.difference` compares the two.
  */
 export function maySwitchUnasked(isActive: boolean | undefined, to: ClusterFacts, isByPattern = false): boolean {
   if (to.difference === 'none') return true;

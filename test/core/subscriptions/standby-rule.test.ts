@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import {
   type ClusterFacts,
   decideRoles,
+  isActiveSource,
   maySwitchUnasked,
   type StandbySituation,
   type StandbyVerdict,
@@ -226,6 +227,19 @@ it.each([
 ])('a switch %s (from the active cluster: %s; %s) needs no question: %s', (_, isActive, to, expected) => {
   expect(maySwitchUnasked(isActive, factsOf('b', to))).toBe(expected);
 });
+
+it.each([
+  ['a', 'b', true],
+  ['b', 'a', false],
+  [undefined, 'b', false],
+  [undefined, 'a', undefined],
+  [undefined, undefined, undefined],
+])(
+  'with the stored active cluster %s and the setting %s, a switch from a leaves the active one: %s',
+  (stored, setting, expected) => {
+    expect(isActiveSource('a', { stored, setting })).toBe(expected);
+  },
+);
 
 describe('the report of a standby', () => {
   const USED = { state: 'stopped', reason: 'used' } as const;

@@ -46,6 +46,18 @@ it.each([{ active: 'a' }, { active: undefined, isByPattern: true }, { active: un
   },
 );
 
+it('a switch with swapped clusters takes nothing from the named active cluster after a drill, although no role is stored', async () => {
+  const events = await eventsOf(
+    { isPrepared: true },
+    [0, 'stopApplication', 90],
+    [1, 'traffic', 10],
+    [15, 'consumeSome', 4, 'b'],
+    [25, 'unload'],
+    [40, 'wrongArgument', 0, 'b'],
+  );
+  expect(events).toContain('wrongArgument');
+});
+
 it('a mirror follows a skip until the application that has moved there acknowledges', async () => {
   const events = await eventsOf(
     {},

@@ -1,6 +1,6 @@
 /** The planned switch for a topic that the brokers replicate themselves, and what a failover would do now. */
 
-import { isSureMirror, isUsed, maySwitchUnasked } from '../../../core/subscriptions/index.js';
+import { isActiveSource, isSureMirror, isUsed, maySwitchUnasked } from '../../../core/subscriptions/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { allEnded } from '../../../platform/index.js';
 import type { SwitchResult } from '../../../runtime/subscriptions/index.js';
@@ -78,10 +78,10 @@ async function trySwitch(
 
 /** Without a stored role, only the cluster that alone has the subscription can count as active, as it does for the follower. */
 function isFromActive({ from, to, name, stored, options }: Attempt): boolean | undefined {
-  if (stored !== undefined) return stored.active === from.cluster;
+  const isActive = isActiveSource(from.cluster, { stored: stored?.active, setting: options.active });
+  if (isActive !== undefined) return isActive;
   const isVisited = from.of(name).facts().consumers !== 'none';
-  const isNamed = options.active === undefined ? isVisited : options.active === from.cluster;
-  return (!to.of(name).exists && isNamed) || undefined;
+  return (!to.of(name).exists && (options.active !== undefined || isVisited)) || undefined;
 }
 
 /** The old cluster comes first. Otherwise a follower could take its last acknowledgements for consumers that have come back. */

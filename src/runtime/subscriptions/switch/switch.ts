@@ -23,6 +23,8 @@ export interface SwitchOptions {
   readonly codecs: Codecs;
   /** @internal True if only a pattern selects the subscription. */
   readonly isByPattern?: boolean | undefined;
+  /** @internal The setting `active`. */
+  readonly active?: string | undefined;
   /** If true, nothing is changed. */
   readonly isDryRun?: boolean;
   /** If true, the switch is applied even if consumers will miss messages. */
@@ -129,7 +131,8 @@ async function attempt(
       const next = await readConsumerReport(destination, subscription, { isConnected: false, hadConsumers: false });
       // A host without roles promises that only consumers acknowledge.
       const isTrusted = (source.roles === undefined || destination.roles === undefined) && isAccountedFor(old, next);
-      const isInDoubt = messages > 0 && !isTrusted && !maySwitch(roles, old, next, options.isByPattern);
+      const settings = { setting: options.active, isByPattern: options.isByPattern === true };
+      const isInDoubt = messages > 0 && !isTrusted && !maySwitch(roles, old, next, settings);
       const counts = { ...planned, ...(isInDoubt && { withoutEvidence: messages }) };
       if (isDryRun || (counts.notDelivered > 0 && !isForced) || (isInDoubt && !isConfirmed))
         return { ...counts, isApplied: false };

@@ -74,7 +74,7 @@ async function moveOne(move: Move, topic: string, subscription: string, report: 
     report.add(await replaceLost({ ...options, lost, others, isRunning, confirmApplication }));
     return 'done';
   }
-  const { startAt, directions } = settingsFor(config, topic);
+  const { startAt, directions, active } = settingsFor(config, topic);
   const readMoved = async () => (await hasConsumers(destination)) && !(await hasConsumers(source));
   // The refusal below needs no cluster, so a failed read must not hide it.
   const hasMoved = await (startAt === 'latest' && !isForced ? orUndefined(readMoved) : readMoved());
@@ -99,6 +99,7 @@ async function moveOne(move: Move, topic: string, subscription: string, report: 
     clusters: [...clusters.values()].filter(({ name }) => names.has(name)),
     directions: followsPolicies(config) ? undefined : directions,
     isForced,
+    active,
     isByPattern: isByPattern(move, topic, subscription, false),
   });
   report.add(startAt === 'latest' ? { ...facts, notDelivered: null } : facts);

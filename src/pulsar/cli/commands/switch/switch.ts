@@ -47,6 +47,8 @@ export interface SwitchOptions extends CommandOptions {
   readonly isForced: boolean;
   /** True if only a pattern selects the subscription. */
   readonly isByPattern?: boolean;
+  /** The setting `active`. */
+  readonly active?: string | undefined;
 }
 
 /** Moves a subscription to another cluster. Unless forced, rejects without changes if consumers would miss messages. */
@@ -65,6 +67,7 @@ export async function switchConsumers(options: SwitchOptions): Promise<Facts> {
     isDryRun,
     isForced,
     isByPattern: options.isByPattern,
+    active: options.active,
     onWaiting: options.progress ?? log,
     confirm: doubt.confirm,
   });
