@@ -41,6 +41,10 @@ export class SimulatedCluster {
   readonly omitted = new Set<string>();
   /** The unacknowledged messages that were deleted when the topic was created again. */
   readonly forgotten = new Set<string>();
+  /** The number of acknowledged messages that have come again, because the topic was created again. */
+  refilled = 0;
+  /** The messages that were acknowledged here before the topic was created again. */
+  private readonly acknowledgedOnOldTopic = new Set<string>();
   private ledgers = 0n;
 
   constructor(
@@ -85,6 +89,16 @@ export class SimulatedCluster {
     open[index] = false;
   }
 
+  /** Stores a copy. A topic that was created again is refilled, and its subscription then owes those messages anew. */
+  receive(segment: SimulatedSegment, copy: Omit<Stored, 'position' | 'open'>): void {
+    segment.append(copy);
+    for (const { name } of copy.messages) {
+      if (!this.acknowledgedOnOldTopic.delete(name)) continue;
+      this.acknowledgedAtMs.delete(name);
+      this.refilled++;
+    }
+  }
+
   /** Splits an active segment, or merges it with the next one. */
   changeLayout(pick: number): void {
     const { layout } = this;
@@ -119,6 +133,7 @@ export class SimulatedCluster {
       for (const records of [...this.cursors.values(), ...this.failovers.values()]) records.clear();
     }
     for (const name of this.unacknowledged) this.forgotten.add(name);
+    for (const name of this.acknowledgedAtMs.keys()) this.acknowledgedOnOldTopic.add(name);
     this.segments.clear();
     this.change(createLayout({ segments, nowMs: this.now() }), true);
   }

@@ -201,7 +201,7 @@ export class SimulatedDirection {
     const bytes = joinBuffers(buffers);
     const names = readEntry(bytes, {}).map(({ payload }) => Buffer.from(payload).toString());
     const messages = original.messages.filter(({ name }) => names.includes(name));
-    segment.append({ bytes, messages, isOriginal: false, replicateTo: original.replicateTo });
+    this.to.receive(segment, { bytes, messages, isOriginal: false, replicateTo: original.replicateTo });
     return { type: 'stored' };
   }
 }

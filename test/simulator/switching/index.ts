@@ -67,6 +67,7 @@ async function moveAfterRecreation(world: SwitchingWorld): Promise<void> {
   }
   await world.run(world.pick(4) ** 2 * 6_000);
   await moveConsumers(world);
+  if (cluster.refilled > 0) world.count('refilledWithAcknowledged');
   world.isBusy = false;
 }
 
