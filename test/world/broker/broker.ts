@@ -54,6 +54,7 @@ export interface Step {
 export interface Acknowledged {
   readonly topic: string;
   readonly subscription: string;
+  readonly entry: Entry;
   /** The messages that were unacknowledged before. */
   readonly payloads: readonly string[];
   readonly by: string;

@@ -301,7 +301,7 @@ export class Subscription {
     if ((before & open) === 0n) for (const { pending } of this.accounts.values()) pending.delete(entry.position);
     if (!this.isDurable || entry.isMarker) return;
     const payloads = entry.payloads.filter((_, i) => ((before & ~open) >> BigInt(i)) & 1n);
-    topic.broker.observer.onAcknowledged?.({ topic: topic.name, subscription: this.name, payloads, by });
+    topic.broker.observer.onAcknowledged?.({ topic: topic.name, subscription: this.name, entry, payloads, by });
   }
 
   private changed(upTo: Position, by: string): void {

@@ -15,29 +15,32 @@ interface Drop {
   readonly cluster: string;
   readonly topic: string;
   readonly subscription: string;
-  readonly id: string;
+  readonly entry: Entry;
   readonly atMs: number;
 }
+
+/** Pulsar can store a copy twice, so the message alone does not name an entry. */
+const placeOf = (cluster: string, entry: Entry): string => `${cluster} ${idOf(entry)} ${entry.position}`;
 
 export class TracelessDrops {
   /** Each entry that a person or a policy has taken out of the backlog of an audit. */
   private readonly drops: Drop[] = [];
-  /** By `CLUSTER ID`. */
+  /** By `placeOf`. */
   private readonly deletions = new Map<string, { readonly atMs: number; readonly wasCalm: boolean }>();
   /** By direction: when its complete comparisons have begun. */
   private readonly comparedAtMs = new Map<string, Set<number>>();
 
   constructor(private readonly world: World) {}
 
-  onAcknowledged(cluster: string, { topic, subscription, payloads: [id], by }: Acknowledged): void {
-    if (id !== undefined && subscription.startsWith('isthmus.audit.to-') && !isOfIsthmus(by))
-      this.drops.push({ cluster, topic, subscription, id, atMs: this.world.loop.nowMs });
+  onAcknowledged(cluster: string, { topic, subscription, entry, payloads, by }: Acknowledged): void {
+    if (payloads.length > 0 && subscription.startsWith('isthmus.audit.to-') && !isOfIsthmus(by))
+      this.drops.push({ cluster, topic, subscription, entry, atMs: this.world.loop.nowMs });
   }
 
   onDeleted(cluster: string, entries: readonly Entry[]): void {
     const { nowMs: atMs } = this.world.loop;
     for (const entry of entries)
-      this.deletions.set(`${cluster} ${idOf(entry)}`, { atMs, wasCalm: atMs >= this.world.calmAtMs });
+      this.deletions.set(placeOf(cluster, entry), { atMs, wasCalm: atMs >= this.world.calmAtMs });
   }
 
   noteComparisons(statuses: readonly SupervisorStatus[]): void {
@@ -51,8 +54,8 @@ export class TracelessDrops {
   explains(direction: Direction, lost: Entry): boolean {
     const { topic, from, to } = direction;
     const drops = this.drops.filter((one) => one.cluster === from && one.subscription === `isthmus.audit.to-${to}`);
-    const drop = drops.find(({ id }) => id === idOf(lost));
-    const deletion = this.deletions.get(`${from} ${idOf(lost)}`);
+    const drop = drops.find(({ entry }) => placeOf(from, entry) === placeOf(from, lost));
+    const deletion = this.deletions.get(placeOf(from, lost));
     if (drop === undefined || deletion === undefined) return false;
     const comparisons = [...(this.comparedAtMs.get(keyOf(direction)) ?? [])];
     if (comparisons.some((atMs) => atMs > lost.publishedAtMs && atMs < deletion.atMs)) return false;
@@ -60,6 +63,8 @@ export class TracelessDrops {
     const copies = historyOf(this.world.broker(to), topic).filter(({ origin }) => origin === from);
     const copied = new Set(copies.map(idOf));
     const together = drops.filter((one) => one.topic === drop.topic && one.atMs === drop.atMs);
-    return together.every(({ id }) => this.deletions.get(`${from} ${id}`)?.atMs === deletion.atMs && !copied.has(id));
+    return together.every(
+      ({ entry }) => this.deletions.get(placeOf(from, entry))?.atMs === deletion.atMs && !copied.has(idOf(entry)),
+    );
   }
 }

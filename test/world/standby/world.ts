@@ -345,8 +345,11 @@ export class World {
     this.loop.after(0, () => {
       const partition = broker.loaded.get(topic);
       const start = partition?.subscriptions.get(BILLING)?.cursor.markDelete ?? 0;
-      for (const { position, isMarker, payloads } of partition?.ledgers.entries ?? [])
-        if (position <= start && !isMarker) this.onAcknowledged(broker, { topic, subscription: BILLING, payloads, by });
+      for (const entry of partition?.ledgers.entries ?? []) {
+        const { position, isMarker, payloads } = entry;
+        if (position <= start && !isMarker)
+          this.onAcknowledged(broker, { topic, subscription: BILLING, entry, payloads, by });
+      }
       const openOn = (one: Broker) =>
         messagesOn(one, record.topic, BILLING).flatMap(({ id, isOpen, partition }) =>
           isOpen && partition === segmentId ? id : [],
