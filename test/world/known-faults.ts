@@ -5,8 +5,6 @@
 import type { Violation } from './judges/violation.js';
 
 export const KNOWN_FAULTS = {
-  inheritedPin:
-    'a new segment has inherited a pin that was deleted during the seal, and keeps it while the topic sleeps',
   unreadLimits:
     'an overloaded source does not tell its limits for 30 s, so a change of ledger is reported as a possible loss',
   unrecordedMirror:

@@ -14,6 +14,14 @@ function story(title: string, mix: Partial<Mix>, ...happenings: Happening[]): vo
   });
 }
 
+it('a new segment loses a pin that was deleted during the seal, although the topic sleeps', { timeout: 120_000 }, async () => {
+  const directions = [['a', 'b'], ['b', 'a']] as const;
+  const mix = { ...PLAIN, directions, sleepAfterMs: 10_000, broker: { ...PLAIN.broker, sealMs: 20_000 } };
+  // The seal begins while the topic falls asleep, and the next messages come right after it.
+  const happenings = [at(1, 'produce', 'a'), at(11.64, 'split', 'b'), at(16.95, 'produce', 'b')];
+  expect((await runWorld({ seed: 1, mix, happenings })).violations).toEqual([]);
+});
+
 story(
   'a process that reaches only the source gives its segments to one that reaches both clusters',
   { processes: ['p1', 'p2'], segments: { a: 2, b: 2 } },

@@ -1,6 +1,6 @@
 /** The judge of leftovers: when all is replicated, no subscription of isthmus keeps a message. */
 import type { SupervisorStatus } from '../../../src/index.js';
-import { type Disk, segmentName } from '../broker/disk.js';
+import { segmentName } from '../broker/disk.js';
 import { showPosition } from '../broker/position.js';
 import type { World } from '../world.js';
 import type { Violation } from './violation.js';
@@ -23,24 +23,10 @@ export function* leftovers(
           refusedDeletions.has(`/admin/v2/scalable/${one}/subscriptions/${name}`);
         if (name.startsWith('isthmus.pin.') && sleeping.some(wasRefused)) continue;
         const text = `${name} of ${topic} on ${cluster} stands at ${showPosition(markDelete)}, before ${showPosition(last.position)}`;
-        const isKnown = sleeping.some((one) => hasInheritedDeletedPin(disk, one, topic, name));
-        yield { rule: 'leftovers: backlog', text, known: isKnown ? 'inheritedPin' : undefined };
+        yield { rule: 'leftovers: backlog', text };
       }
     }
   }
-}
-
-/** True if a segment has had this pin since its creation, although the pin was deleted on the topic and on the parents of the segment. */
-function hasInheritedDeletedPin({ scalables, topics }: Disk, topic: string, stored: string, name: string): boolean {
-  const layout = scalables.get(topic);
-  if (layout === undefined || !name.startsWith('isthmus.pin.') || layout.subscriptions.has(name)) return false;
-  const segments = [...layout.segments.values()];
-  const child = segments.find((one) => segmentName(topic, one) === stored);
-  const { createdAtMs, cursors } = topics.get(stored) ?? {};
-  if (child === undefined || child.createdAtEpoch === 0 || cursors?.get(name)?.createdAtMs !== createdAtMs)
-    return false;
-  const parents = segments.filter(({ segmentId }) => child.parentIds.includes(segmentId));
-  return parents.every((one) => !topics.get(segmentName(topic, one))?.cursors.has(name));
 }
 
 /** The manual: a message whose later chunks the source has deleted without a report holds the pin still for up to an hour. */
