@@ -93,7 +93,7 @@ export class Product {
             directions: uses(mix, 'byPolicy') ? 'policy' : directions,
             ...(uses(mix, 'startsAtEnd') && { startAt: 'latest' }),
             subscriptions: mix.follows ? [BILLING] : [],
-            ...(mix.follows && { active: 'a' }),
+            ...(mix.follows && !uses(mix, 'unnamedActive') && { active: 'a' }),
           },
     };
   }

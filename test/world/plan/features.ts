@@ -42,6 +42,8 @@ const FEATURES = {
   resets: { share: 0.35, fits: (mix, has) => replicates(mix) && has('commands') && !has('smallDestination') },
   resetsToEnd: { share: 0.4, fits: (_, has) => has('resets') },
   startsAtEnd: { share: 0.15, fits: (mix, has) => replicates(mix) && !mix.follows && !has('resets') },
+  /** The setting `active` is missing, as it is by default. */
+  unnamedActive: { share: 0.5, fits: ({ follows }) => follows },
   /** isthmus merges cold segments, and keeps the lowest cap. */
   scaling: { share: 0.3, fits: ({ convergeLayouts }) => convergeLayouts },
   /** The policies of the clusters name the directions, and a pattern selects the namespace. */
