@@ -14,8 +14,13 @@ function story(title: string, mix: Partial<Mix>, ...happenings: Happening[]): vo
   });
 }
 
-it('a new segment loses a pin that was deleted during the seal, although the topic sleeps', { timeout: 120_000 }, async () => {
-  const directions = [['a', 'b'], ['b', 'a']] as const;
+it('a new segment loses a pin that was deleted during the seal, although the topic sleeps', {
+  timeout: 120_000,
+}, async () => {
+  const directions = [
+    ['a', 'b'],
+    ['b', 'a'],
+  ] as const;
   const mix = { ...PLAIN, directions, sleepAfterMs: 10_000, broker: { ...PLAIN.broker, sealMs: 20_000 } };
   // The seal begins while the topic falls asleep, and the next messages come right after it.
   const happenings = [at(1, 'produce', 'a'), at(11.64, 'split', 'b'), at(16.95, 'produce', 'b')];
