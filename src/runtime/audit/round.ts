@@ -331,6 +331,8 @@ async function firstProgress(
 ): Promise<AuditProgress> {
   const { readers, cursors } = compare;
   const destination = await readers.destination.snapshot();
+  // A message that is stored during the snapshot can come after the ends, and the next comparison has to cover it.
+  const upToMs = timeOfDay(clock);
   const source = await readers.source.snapshot();
   if (compare.comparison.options.brokerCopies !== undefined)
     await Promise.all([readEnds(readers.source, source), readEnds(readers.destination, destination)]);
@@ -348,7 +350,7 @@ async function firstProgress(
     ...tracesOf(compare, destination.layout),
     sinceMs: nowMs,
     soundSinceMs: nowMs,
-    upToMs: nowMs,
+    upToMs,
     compared: before?.compared ?? 0,
     notCompared: before?.notCompared ?? 0,
   };

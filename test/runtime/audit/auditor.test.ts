@@ -68,6 +68,30 @@ describe('the auditor', () => {
     expect(auditor.state().failure).toContain('it waits for the replicator');
   });
 
+  it('an audit that begins is not verified up to a message that was stored while it asked for the end', async () => {
+    const answer = Promise.withResolvers<void>();
+    // The first question belongs to the comparison, and the second one finds the place at which the audit begins.
+    let asked = 0;
+    const slowEnds = (ports: AuditPorts): AuditPorts => ({
+      ...ports,
+      source: {
+        ...ports.source,
+        end: (segment) => ports.source.end(segment).finally(() => (asked++ > 0 ? answer.promise : undefined)),
+      },
+    });
+    const { stage, auditor } = await audited({ ports: slowEnds });
+    await stage.advance(100);
+    const writtenAtMs = stage.clock.now();
+    stage.write();
+    await stage.advance(100);
+    answer.resolve();
+    await stage.advance(1);
+    expect(auditor.state().compared).toBe(0);
+    expect(auditor.state().verifiedUpToMs).toBeLessThanOrEqual(writtenAtMs);
+    await stage.advance(MINUTE);
+    expect(auditor.state().compared).toBe(1);
+  });
+
   it('the audit reports a missing message although later ones are not replicated, and compares those afterwards', async () => {
     const { stage, auditor } = await audited({ intervalMs: MINUTE });
     await removeOne(stage);
