@@ -23,17 +23,24 @@ export interface Original {
   readonly publishedAtMs: number;
 }
 
+/** The position of a copy, and the order of its original. */
+interface Witness {
+  readonly at: SourcePosition;
+  readonly order: number;
+}
+
 /** The copies that one destination segment has of one source segment. */
 interface Copies {
-  /** The position of the first copy, and the order of its original. */
-  readonly firstAt: SourcePosition;
-  readonly first: number;
+  /** The first copy in each of the oldest ledgers. The destination can delete some of them during the comparison. */
+  readonly firsts: [Witness, ...Witness[]];
   /** The highest order of an original. */
   last: number;
 }
 
 /** How far the clock of a producer may be ahead of the clock of the destination, in milliseconds. */
 const CLOCK_SKEW_MS = 60_000;
+/** Limits the memory. If a destination deletes more ledgers during one comparison, absent copies stay in doubt. */
+const WITNESSED_LEDGERS = 64;
 
 export function isPartition(segment: Segment): boolean {
   return isLegacy(segment) && segment.state === 'active';
@@ -62,8 +69,12 @@ export class Retention {
     }
     const { order } = original;
     const known = bySource.get(original.segment.segmentId);
-    if (known === undefined) bySource.set(original.segment.segmentId, { firstAt: at, first: order, last: order });
-    else known.last = Math.max(known.last, order);
+    if (known === undefined) bySource.set(original.segment.segmentId, { firsts: [{ at, order }], last: order });
+    // A duplicate is stored after the copies of later messages, so it proves nothing about them.
+    if (known === undefined || order <= known.last) return;
+    known.last = order;
+    const { firsts } = known;
+    if (firsts.length < WITNESSED_LEDGERS && firsts.at(-1)?.at.ledgerId !== at.ledgerId) firsts.push({ at, order });
   }
 
   /** Takes over the copies of the slices before this one, which are not read again. */
@@ -71,7 +82,7 @@ export class Retention {
     for (const [segmentId, bySource] of before.earlier) this.earlier.set(segmentId, new Map(bySource));
     for (const [segmentId, bySource] of before.copies) {
       const known = this.earlier.get(segmentId) ?? new Map<number, SourcePosition>();
-      for (const [sourceId, { firstAt }] of bySource) known.set(sourceId, firstAt);
+      for (const [sourceId, { firsts }] of bySource) known.set(sourceId, firsts[0].at);
       this.earlier.set(segmentId, known);
     }
   }
@@ -144,8 +155,9 @@ export class Retention {
 
   private hasOlderCopy({ segment, deletedUpTo }: KeptSegment, original: Original): boolean {
     const lineage = this.lineageOf(original.segment);
-    for (const [sourceId, { first, firstAt }] of this.copies.get(segment.segmentId) ?? []) {
-      if (first < original.order && lineage.has(sourceId) && !hasReached(deletedUpTo, firstAt)) return true;
+    for (const [sourceId, { firsts }] of this.copies.get(segment.segmentId) ?? []) {
+      const kept = firsts.find(({ at }) => !hasReached(deletedUpTo, at));
+      if (kept !== undefined && kept.order < original.order && lineage.has(sourceId)) return true;
     }
     for (const [sourceId, at] of this.earlier.get(segment.segmentId) ?? []) {
       if (lineage.has(sourceId) && !hasReached(deletedUpTo, at)) return true;
