@@ -68,7 +68,7 @@ describe('the auditor', () => {
     expect(auditor.state().failure).toContain('it waits for the replicator');
   });
 
-  it('an audit that begins is not verified up to a message that was stored while it asked for the end', async () => {
+  it('an audit that begins is not verified up to a message that was stored while it requested the end', async () => {
     const answer = Promise.withResolvers<void>();
     // The first question belongs to the comparison, and the second one finds the place at which the audit begins.
     let asked = 0;

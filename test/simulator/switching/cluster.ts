@@ -89,7 +89,7 @@ export class SimulatedCluster {
     open[index] = false;
   }
 
-  /** Stores a copy. A topic that was created again is refilled, and its subscription then owes those messages anew. */
+  /** Stores a copy. A topic that was created again is refilled, and its subscription then owes those messages again. */
   receive(segment: SimulatedSegment, copy: Omit<Stored, 'position' | 'open'>): void {
     segment.append(copy);
     for (const { name } of copy.messages) {
