@@ -12,7 +12,7 @@ function afterDrop() {
   const { loop, tracelessDrops } = new World(new Loop(1), { ...PLAIN, audit: true });
   const entryOf = (id: string, position: number): Entry => ({
     ...{ position, payloads: [id], bytes: new Uint8Array(), isMarker: false, publishedAtMs: loop.nowMs },
-    ...{ producerName: 'app', sequenceId: BigInt(position), key: undefined, origin: id === 'b1' ? 'b' : undefined },
+    ...{ producerName: 'app', sequenceId: position, key: undefined, origin: id === 'b1' ? 'b' : undefined },
   });
   const [copy, lost] = [entryOf('b1', 1), entryOf('a2', 2)];
   const dropped = { topic: TOPIC, subscription: 'isthmus.audit.to-b', by: 'operator' };
