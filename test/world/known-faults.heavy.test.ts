@@ -16,21 +16,6 @@ async function runStandbySeed(seed: number): Promise<Outcome> {
 }
 
 const WORLDS: Readonly<Record<KnownFault, () => Promise<Outcome>>> = {
-  inheritedPin: () =>
-    runWorld({
-      seed: 1,
-      mix: {
-        ...PLAIN,
-        directions: [
-          ['a', 'b'],
-          ['b', 'a'],
-        ],
-        sleepAfterMs: 10_000,
-        broker: { ...PLAIN.broker, sealMs: 20_000 },
-      },
-      // The seal begins while the topic falls asleep, and the next messages come right after it.
-      happenings: [at(1, 'produce', 'a'), at(11.64, 'split', 'b'), at(16.95, 'produce', 'b')],
-    }),
   unreadLimits: () =>
     runWorld({
       seed: 1,

@@ -6,12 +6,6 @@ import type { Violation } from './judges/violation.js';
 
 export const KNOWN_FAULTS = {
   /**
-   * Condition: The pin is deleted while the destination seals a segment, and the topic then sleeps.
-   * Result: The new segment has inherited the pin, which keeps its messages while the topic sleeps.
-   */
-  inheritedPin:
-    'a new segment has inherited a pin that was deleted during the seal, and keeps it while the topic sleeps',
-  /**
    * Condition: A replicator finds a change of ledger that could hide deleted entries, and its overloaded source does
    * not report its limits for 30 s.
    * Result: The status shows `messagesMaybeLost` until an operator accepts it, although nothing is lost.
