@@ -1,13 +1,20 @@
-/** Two built files have other paths than their sources, because the paths in `dist` are published. */
+/** The paths in `dist` are published, so many built files have other paths than their sources. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-const IN_PULSAR: Readonly<Record<string, string>> = {
-  'adapters/pulsar/index': 'pulsar/adapter/index',
-  'cli/index': 'pulsar/cli/index',
+/** The start of a path in `dist`, and the start of its path in `src`. */
+const SOURCES: Readonly<Record<string, string>> = {
+  'adapters/pulsar': 'pulsar/adapter',
+  cli: 'pulsar/cli',
 };
 
-/** Returns the source of a built module such as `core/index`, without `src` and extension. `home` can also be an earlier release. */
+/**
+ * Returns the source of a built module such as `core/index`, without `src` and extension. `home` can also be an earlier release,
+ * in which the source can have the same path as the module.
+ */
 export function sourceOf(home: string, module: string): string {
-  return existsSync(join(home, 'src/pulsar')) ? (IN_PULSAR[module] ?? module) : module;
+  const candidates = Object.entries(SOURCES).flatMap(([built, source]) =>
+    module.startsWith(built) ? source + module.slice(built.length) : [],
+  );
+  return candidates.find((source) => existsSync(join(home, 'src', `${source}.ts`))) ?? module;
 }

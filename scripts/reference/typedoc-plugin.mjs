@@ -2,8 +2,12 @@
  * A TypeDoc plugin that makes the reference readable. It names each module as programs import it, and sorts the names
  * into the categories of categories.mjs.
  */
+import { tsImport } from 'tsx/esm/api';
 import { Comment, CommentTag, Converter, ReflectionKind } from 'typedoc';
 import { categoryOf, MAIN, ORDER } from './categories.mjs';
+
+const { entryPointsOf, ROOT } = await tsImport('../package/entry-points.ts', import.meta.url);
+const ENTRY_POINTS = entryPointsOf(ROOT);
 
 export function load(app) {
   app.converter.on(Converter.EVENT_BEGIN, () => app.options.setValue('categoryOrder', ORDER));
@@ -16,7 +20,7 @@ export function load(app) {
 }
 
 function categorise(module, context) {
-  module.name = entryPointOf(module.name);
+  module.name = entryPointOf(context.getSymbolFromReflection(module));
   const children = module.children ?? [];
   for (const name of MAIN[module.name] ?? []) {
     if (!children.some((child) => child.name === name)) context.logger.error(`${module.name} has no main name ${name}`);
@@ -30,11 +34,9 @@ function categorise(module, context) {
   }
 }
 
-/** TypeDoc names a module by its folder in `src`, and programs import some under another path. */
-function entryPointOf(folder) {
-  if (folder === 'index') return 'isthmus';
-  if (folder === 'pulsar/adapter') return 'isthmus/adapters/pulsar';
-  return `isthmus/${folder.replace(/^modules\//, '')}`;
+/** TypeDoc names a module by its path in `src`, and programs import it under another name. */
+function entryPointOf({ declarations: [file] }) {
+  return ENTRY_POINTS.find(({ source }) => file.fileName.endsWith(`/src/${source}.ts`)).name;
 }
 
 function orderMainNames({ name, categories }) {

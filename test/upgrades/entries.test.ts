@@ -1,4 +1,5 @@
 /** Today's code and the last release make the same bytes and the same errors from any entry, also from a damaged one. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import * as fc from 'fast-check';
 import { byKeyBytes, entryChecksum } from 'isthmus';
 import * as core from 'isthmus/core';
 import { afterAll, expect, it } from 'vitest';
+import { sourceOf } from '../../scripts/package/sources.js';
 import { checkOut, LAST_RELEASE } from '../../scripts/releases.js';
 import { cases } from '../support/cases.js';
 import { codecs } from '../support/codecs.js';
@@ -17,8 +19,8 @@ const folder = mkdtempSync(join(tmpdir(), 'isthmus-entries-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 await checkOut(LAST_RELEASE, folder, 'src');
 const outfile = join(folder, 'core.mjs');
-const contents =
-  "export * from './src/core/index.ts'; export { entryChecksum } from './src/core/replication/index.ts';";
+const [index, replication] = ['core/index', 'core/replication/index'].map((module) => sourceOf(folder, module));
+const contents = `export * from './src/${index}.ts'; export { entryChecksum } from './src/${replication}.ts';`;
 buildSync({ stdin: { contents, resolveDir: folder }, outfile, bundle: true, format: 'esm' });
 const today = { ...core, entryChecksum };
 const released: typeof today = await import(outfile);

@@ -1,9 +1,11 @@
 /** 0.12.0 requires some fields in the records of its peers. Today's code writes them, and needs none of them. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { sourceOf } from '../../scripts/package/sources.js';
 import { checkOut, LAST_RELEASE } from '../../scripts/releases.js';
 import { CLUSTER_ROLES, joinRoles, NO_ROLES } from '../../src/core/subscriptions/cluster-roles.js';
 import { formatStandbyPosition } from '../../src/core/subscriptions/index.js';
@@ -20,7 +22,8 @@ afterAll(() => rmSync(folder, { recursive: true }));
 await checkOut(LAST_RELEASE, folder, 'src');
 
 /** A module of the last release, which runs on the packages of this repository. */
-async function released<Module>(path: string): Promise<Module> {
+async function released<Module>(module: string): Promise<Module> {
+  const path = `src/${sourceOf(folder, module)}.ts`;
   const outfile = join(folder, `${path}.mjs`);
   buildSync({
     entryPoints: [join(folder, path)],
@@ -33,8 +36,8 @@ async function released<Module>(path: string): Promise<Module> {
   return import(outfile);
 }
 const old = {
-  ...(await released<{ StateTopic: typeof StateTopic }>('src/pulsar/adapter/state/topic.ts')),
-  ...(await released<{ CLUSTER_ROLES: typeof CLUSTER_ROLES }>('src/core/subscriptions/cluster-roles.ts')),
+  ...(await released<{ StateTopic: typeof StateTopic }>('pulsar/adapter/state/topic')),
+  ...(await released<{ CLUSTER_ROLES: typeof CLUSTER_ROLES }>('core/subscriptions/cluster-roles')),
 };
 
 const TOPIC = 'topic://public/default/orders';

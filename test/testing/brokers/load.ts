@@ -22,13 +22,16 @@ export interface Source {
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const SEND_QUEUE = 'src/modules/send-queue';
-const EDITABLE = new RegExp(`^(examples/tutorial|${SEND_QUEUE})/`);
+
+const isEditable = (file: string, queue: string) =>
+  [`${queue}/`, 'examples/tutorial/'].some((folder) => file.startsWith(folder));
 
 export async function loadBroker({ entry, commit, edits = [] }: Source): Promise<BrokerFactory<object>> {
   const unused = new Set(edits);
+  const queue = SEND_QUEUE;
   const textOf = (file: string) => {
     let text =
-      commit !== undefined && EDITABLE.test(file) ? shown(commit, file) : readFileSync(join(ROOT, file), 'utf8');
+      commit !== undefined && isEditable(file, queue) ? shown(commit, file) : readFileSync(join(ROOT, file), 'utf8');
     for (const edit of edits.filter(([edited]) => edited === file)) {
       if (text.includes(edit[1])) unused.delete(edit);
       text = text.replace(edit[1], () => edit[2]);
@@ -42,7 +45,7 @@ export async function loadBroker({ entry, commit, edits = [] }: Source): Promise
     write: false,
     format: 'cjs',
     platform: 'node',
-    plugins: [sources(textOf, external)],
+    plugins: [sources(queue, textOf, external)],
   });
   for (const [file, before] of unused) throw new Error(`the broker has no file ${file} with the text ${before}`);
 
@@ -55,7 +58,7 @@ export async function loadBroker({ entry, commit, edits = [] }: Source): Promise
 }
 
 /** Bundles the entry, the tutorial and the send queue. All else is shared with the test. */
-function sources(textOf: (file: string) => string, external: Set<string>): Plugin {
+function sources(queue: string, textOf: (file: string) => string, external: Set<string>): Plugin {
   const outside = (path: string) => {
     external.add(path);
     return { path, external: true };
@@ -64,10 +67,10 @@ function sources(textOf: (file: string) => string, external: Set<string>): Plugi
     name: 'sources',
     setup(on) {
       on.onResolve({ filter: /./ }, ({ path, importer, namespace }) => {
-        if (path === 'isthmus/send-queue') return { path: `${SEND_QUEUE}/index.ts`, namespace: 'source' };
+        if (path === 'isthmus/send-queue') return { path: `${queue}/index.ts`, namespace: 'source' };
         if (!path.startsWith('.')) return outside(path);
         const file = posix.join(namespace === 'source' ? posix.dirname(importer) : '', path).replace(/\.js$/, '.ts');
-        const isShared = file.startsWith('src/') && !EDITABLE.test(file);
+        const isShared = file.startsWith('src/') && !isEditable(file, queue);
         return isShared ? outside(join(ROOT, file)) : { path: file, namespace: 'source' };
       });
       on.onLoad({ filter: /./, namespace: 'source' }, ({ path }) => ({ contents: textOf(path), loader: 'ts' }));

@@ -5,7 +5,7 @@ import type { BrokerTopic, Consumer } from 'isthmus/adapters/storage';
 export interface Job {
   /** The URL of a PostgreSQL server, or a folder for LMDB. */
   readonly place: string;
-  /** For each cluster: the URL of its entry points, with `*` for the folder of one. */
+  /** For each cluster: the name or URL of its entry points, with `*` for the folder of one. */
   readonly east: string;
   readonly west: string;
   readonly steps: readonly (keyof typeof STEPS)[];
@@ -29,10 +29,10 @@ process.on('disconnect', () => process.exit());
 
 async function open(cluster: 'east' | 'west', remotes: readonly string[]) {
   const isPostgres = job.place.startsWith('postgres:');
-  const folders = ['.', 'core', 'adapters/http', 'adapters/storage', `adapters/${isPostgres ? 'postgres' : 'lmdb'}`];
+  const folders = ['', '/core', '/adapters/http', '/adapters/storage', `/adapters/${isPostgres ? 'postgres' : 'lmdb'}`];
   const sdk: Sdk = Object.assign(
     {},
-    ...(await Promise.all(folders.map((one) => import(job[cluster].replace('*', one))))),
+    ...(await Promise.all(folders.map((one) => import(job[cluster].replace('/*', one))))),
   );
   const storage = await (isPostgres
     ? sdk.openPostgresStorage({ url: job.place, schema: cluster })

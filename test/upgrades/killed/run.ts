@@ -12,7 +12,7 @@ const modulesOf = async (release: Release) =>
 
 export async function upgradeAndRollBack(place: string): Promise<void> {
   const [old, last] = [await modulesOf('10d153bc'), await modulesOf(LAST_RELEASE)];
-  const today = new URL('../../../src/*/index.ts', import.meta.url).href;
+  const today = 'isthmus/*';
   const seen = new Set<number>();
   /** Checks that all messages have arrived in order, and returns the duplicates. */
   const run = async (east: string, west: string, ...steps: Job['steps']) => {

@@ -1,4 +1,5 @@
 /** The Avro recipe, in a folder with its packages, on a real registry. Confluent's serializer and Avro's Java library make the good records. */
+
 import { execFile } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -8,6 +9,7 @@ import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { bringBack } from '../../../../examples/postgres/bring-back.js';
 import * as foreignKey from '../../../../examples/postgres/foreign-key.js';
+import { entryPointsOf, ROOT } from '../../../../scripts/package/entry-points.js';
 import { installRecipePackages } from '../../../../scripts/postgres/recipe-packages.js';
 import { type SchemaRegistry, startSchemaRegistry } from '../../../../scripts/postgres/schema-registry.js';
 import { poolOf, Stage } from '../destination-stage.js';
@@ -69,7 +71,8 @@ beforeEach(async () => {
 });
 
 it('the recipe compiles in strict TypeScript', async () => {
-  const paths = { 'isthmus/*': [resolve('src/*/index.ts')], pg: [resolve('node_modules/@types/pg/index.d.ts')] };
+  const sources = entryPointsOf(ROOT).map(({ name, source }) => [name, [resolve(`src/${source}.ts`)]]);
+  const paths = { ...Object.fromEntries(sources), pg: [resolve('node_modules/@types/pg/index.d.ts')] };
   const compilerOptions = { typeRoots: [resolve('node_modules/@types')], paths };
   const config = { extends: resolve('tsconfig.json'), compilerOptions, include: ['avro/*.ts'], exclude: [] };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config));
