@@ -18,9 +18,8 @@ import {
   startController,
   stepController,
 } from '../core/convergence/index.js';
-import { layoutVerdict } from '../core/replication/index.js';
 import { IsthmusError, show } from '../modules/errors.js';
-import { hasShape, type Layout } from '../modules/layout/index.js';
+import { hasGoneBack, hasShape, type Layout } from '../modules/layout/index.js';
 import { NO_MARKS, type PeerState } from '../modules/merge-rule/internal.js';
 import {
   detached,
@@ -329,7 +328,7 @@ class TopicController implements LayoutController {
     return this.retrying(async () => {
       for await (const layout of this.ports.host.store.watch(signal)) {
         // A lower epoch is ignored as outdated, unless it is reloaded.
-        if (layoutVerdict(layout, before).answer === 'wentBack') await this.reload();
+        if (before !== undefined && hasGoneBack(layout, before)) await this.reload();
         else this.takeLayout(layout, false);
         before = layout;
       }

@@ -5,8 +5,8 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'mended: a layout controller ignores a restore that its leader outlasts',
     file: 'runtime/layout-controller.ts',
-    from: "=== 'wentBack') await this.reload();",
-    to: "=== 'wentBack') this.takeLayout(layout, false);",
+    from: 'hasGoneBack(layout, before)) await this.reload();',
+    to: 'hasGoneBack(layout, before)) this.takeLayout(layout, false);',
     test: 'runtime/restores/back-in-time.test.ts',
     title: 'that its leader outlasts',
   },

@@ -194,7 +194,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a layout that brings back a pruned segment is taken for a new topic',
-    file: 'core/replication/continuity/facts.ts',
+    file: 'modules/layout/succession.ts',
     from: 'oldestMs(layout) > 0 && oldestMs(layout) < oldestMs(before)',
     to: 'false',
     test: BACK_IN_TIME,

@@ -1,5 +1,4 @@
 /** The SQL of the storage, for one schema. */
-import { IsthmusError, show } from '../../modules/errors.js';
 import type { ReadLimits, StorageChange } from '../../ports/index.js';
 
 /** One statement inserts entries of about this many bytes. A larger change takes several. */
@@ -8,13 +7,6 @@ const STATEMENT_BYTES = 16 * 1024 * 1024;
 interface Statement {
   readonly text: string;
   readonly values: unknown[];
-}
-
-export function checkSchema(schema: unknown): void {
-  if (typeof schema !== 'string' || !/^[a-z_][a-z0-9_]{0,62}$/.test(schema)) {
-    const rule = 'must be 1..63 lower-case letters, digits and underscores, and not start with a digit';
-    throw new IsthmusError('invalidArgument', `schema is ${show(schema)}: ${rule}`);
-  }
 }
 
 export class Statements {

@@ -7,7 +7,8 @@ import { type ClientPool, literalQuoter, loadDriver } from './clients.js';
 import { Connections } from './connections.js';
 import { Notifications } from './notifications.js';
 import { hostPool, ownPool, type Session } from './pool.js';
-import { checkSchema, Statements } from './statements.js';
+import { checkSchema } from './schema.js';
+import { Statements } from './statements.js';
 
 /** The options of `openPostgresStorage`. */
 export interface PostgresStorageOptions {

@@ -1,7 +1,7 @@
 /** The progress that the continuous audit of one direction stores between two comparisons, and its form as JSON. */
 
 import type { SegmentPlace, SourcePosition } from '../../modules/entry/index.js';
-import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
+import { isLegacy, type Layout, type Segment, segmentFact } from '../../modules/layout/index.js';
 import {
   converted,
   entry,
@@ -16,7 +16,7 @@ import {
   tuple,
   versioned,
 } from '../forms/index.js';
-import { continuity, segmentFact } from '../replication/index.js';
+import { continuity } from '../replication/index.js';
 import type { ComparedSpan, CopyMark } from './copy-marks.js';
 import type { Gap } from './gaps.js';
 import type { DifferenceCounts } from './verdict.js';

@@ -6,9 +6,9 @@
  */
 import { LAST_ID, type SourcePosition } from '../../modules/entry/index.js';
 import type { Layout } from '../../modules/layout/index.js';
+import { createdAtMsOf } from '../../modules/layout/index.js';
 import {
   type CursorRecord,
-  createdAtMsOf,
   DELETED_PARENTS,
   isDeleted,
   isRemoteReplaced,

@@ -18,3 +18,4 @@ export {
 } from './mutate.js';
 export * from './record.js';
 export * from './segment.js';
+export * from './succession.js';

@@ -1,7 +1,7 @@
 /** Checks segments that this process does not replicate, by their stored cursors. It changes nothing. */
-import { createdAtMsOf, noteOf, readFromOf, recordOf } from '../../core/replication/index.js';
+import { noteOf, readFromOf, recordOf } from '../../core/replication/index.js';
 import { hasReached, type SourcePosition } from '../../modules/entry/index.js';
-import { isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
+import { createdAtMsOf, isLegacy, type Layout, type Segment } from '../../modules/layout/index.js';
 import { orUndefined } from '../../platform/index.js';
 import type { Clock, CursorRecord, CursorStore, RemoteTopic, RemoteTopicLayout } from '../../ports/index.js';
 import { currentLayout } from '../current-layout.js';

@@ -2,7 +2,6 @@
 
 import {
   buffersChecksum,
-  createdAtMsOf,
   deletedAt,
   type Evidence,
   entryChecksum,
@@ -13,14 +12,13 @@ import {
   RecentNumbers,
   type SeenFloor,
   type StepBack,
-  segmentFact,
   uncoveredFloors,
   withFloor,
   withHeldFloor,
   withStepBack,
 } from '../../core/replication/index.js';
 import { comparePositions, hasReached, isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
-import { isLegacy } from '../../modules/layout/index.js';
+import { createdAtMsOf, isLegacy, segmentFact } from '../../modules/layout/index.js';
 import type { CursorRecord, RemoteTopic, RemoteTopicLayout, Send, SendResult, StoredEntry } from '../../ports/index.js';
 import { EmptyWindows } from './empty-windows.js';
 import { HiddenCopies } from './hidden-copies.js';

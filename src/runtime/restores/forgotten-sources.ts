@@ -7,11 +7,10 @@ import {
   isCopyLost,
   isRestoredAtStart,
   recordOf,
-  segmentFact,
   unexplainedByHidden,
   unexplainedCopies,
 } from '../../core/replication/index.js';
-import { isLegacy, type Layout } from '../../modules/layout/index.js';
+import { isLegacy, type Layout, segmentFact } from '../../modules/layout/index.js';
 import { Copies, type CopyPorts } from './lost-copies.js';
 
 interface Ports extends CopyPorts {

@@ -7,9 +7,9 @@
  * 3. If the message is given up, the cursor passes the copy. So the cursor keeps it as a floor with `heldIn` (`copied`).
  * 4. A send replaces the floors that it reaches. A copy that only those floors have shown must stop being evidence (`hides`).
  */
-import { createdAtMsOf, type LastCopy, type SeenFloor } from '../../core/replication/index.js';
+import type { LastCopy, SeenFloor } from '../../core/replication/index.js';
 import { hasReached, isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
-import { isLegacy, type Segment } from '../../modules/layout/index.js';
+import { createdAtMsOf, isLegacy, type Segment } from '../../modules/layout/index.js';
 import { covers, type HashRange, overlaps } from '../../modules/ring/index.js';
 import type { Send } from '../../ports/index.js';
 

@@ -6,7 +6,6 @@ import {
   continuity,
   copyPlacesOf,
   type FactsFor,
-  segmentFact,
 } from '../../core/replication/index.js';
 import {
   beginningOf,
@@ -19,6 +18,7 @@ import {
 } from '../../core/subscriptions/index.js';
 import { entryKey, hasReached } from '../../modules/entry/index.js';
 import type { Layout } from '../../modules/layout/index.js';
+import { segmentFact } from '../../modules/layout/index.js';
 import { allEnded } from '../../platform/index.js';
 import type { SubscriptionCluster } from '../../ports/index.js';
 import { askUnderBothNames } from '../restores/producer-names.js';

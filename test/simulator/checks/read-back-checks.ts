@@ -3,9 +3,8 @@
  * remote retains. The first search of a direction is exempt, because no cursor shows yet where copies can be.
  */
 
-import { segmentFact } from '../../../src/core/replication/index.js';
 import { formatSourcePosition, type SourcePosition } from '../../../src/modules/entry/index.js';
-import { isLegacy } from '../../../src/modules/layout/index.js';
+import { isLegacy, segmentFact } from '../../../src/modules/layout/index.js';
 import { overlaps } from '../../../src/modules/ring/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import { isRecordOf } from '../cluster/topic.js';

@@ -1,7 +1,8 @@
 /** Turns layouts, entries, notes and limits into the facts of the decision. */
 
 import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
-import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
+import type { Layout, Segment } from '../../../modules/layout/index.js';
+import { createdAtMsOf, layoutFact, segmentFact } from '../../../modules/layout/index.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { type Evidence, entryChecksum } from '../cursor/evidence.js';
 import { holdersOf } from '../cursor/restores.js';
@@ -10,23 +11,6 @@ import { type ContinuityFacts, continuity, type Verdict } from './decision.js';
 
 type Segments = Pick<Layout, 'segments'>;
 export type Fact<Name extends keyof ContinuityFacts> = NonNullable<ContinuityFacts[Name]>;
-
-/** The creation time of a segment. 0 for a legacy segment, because the broker does not report its real creation time. */
-export function createdAtMsOf(segment: Segment): number {
-  return isLegacy(segment) ? 0 : segment.createdAtMs;
-}
-
-/** The present state of the segment with this id and creation time. `undone` can also mean that the layout is outdated. */
-export function segmentFact({ segments }: Segments, segmentId: number, createdAtMs: number): Fact<'segment'> {
-  const now = segments.get(segmentId);
-  const all = [...segments.values()];
-  if (now !== undefined && createdAtMsOf(now) === createdAtMs) return 'same';
-  // Pruning never removes the segment with the highest id.
-  if (now === undefined && all.some((one) => one.segmentId > segmentId)) return 'pruned';
-  // A restored topic keeps the segments from before this one, and a new topic has none.
-  const hasOlder = all.some((one) => one.segmentId < segmentId && createdAtMsOf(one) <= createdAtMs);
-  return hasOlder && now?.createdAtEpoch !== 0 ? 'undone' : 'replaced';
-}
 
 /**
  * The state of the segment that a cursor was stored for, if another one has its id now. Only a backup brings back an older one, or
@@ -39,34 +23,9 @@ export function predecessorFact(layout: Segments, segment: Segment, record: Curs
   return nowMs < thenMs ? 'undone' : segmentFact(layout, segment.segmentId, thenMs);
 }
 
-/** True if the topic was recreated between the two layouts, for example if the same segment ids have new creation times. */
-export function isReplaced(before: Pick<Layout, 'segments'>, later: Pick<Layout, 'segments'>): boolean {
-  const known = [...later.segments.values()].flatMap((now) => before.segments.get(now.segmentId) ?? []);
-  if (known.length > 0) return known.every((one) => segmentFact(later, one.segmentId, createdAtMsOf(one)) !== 'same');
-  return Math.min(...later.segments.keys()) < Math.max(...before.segments.keys());
-}
-
 /** The verdict on a whole topic, whose layout was `before`. */
 export function layoutVerdict(layout: Segments, before: Segments | undefined): Verdict {
   return continuity('segment', { segment: before === undefined ? 'same' : layoutFact(layout, before) });
-}
-
-function layoutFact(layout: Segments, before: Segments): Fact<'segment'> {
-  // A new segment can seem older too, because its time comes from the clock of another broker.
-  const lastId = Math.max(...before.segments.keys());
-  const oldestMs = ({ segments }: Segments) =>
-    Math.min(...[...segments.values()].filter(({ segmentId }) => segmentId <= lastId).map(createdAtMsOf));
-  // Only a backup brings back a segment that is older than all known ones. The age of a legacy segment is unknown.
-  if (oldestMs(layout) > 0 && oldestMs(layout) < oldestMs(before)) return 'undone';
-  if (isReplaced(before, layout)) return 'replaced';
-  for (const known of before.segments.values()) {
-    const now = layout.segments.get(known.segmentId);
-    if (now === undefined || createdAtMsOf(now) !== createdAtMsOf(known)) {
-      if (segmentFact(layout, known.segmentId, createdAtMsOf(known)) !== 'pruned') return 'undone';
-    } else if (known.state === 'sealed' && now.state === 'active') return 'reopened';
-  }
-  // A pruned segment is back. It need not be the oldest one.
-  return [...layout.segments.keys()].some((id) => id < lastId && !before.segments.has(id)) ? 'undone' : 'same';
 }
 
 type RemoteEvidence = Pick<CursorRecord, 'remoteCreatedAtMs' | 'lastCopies' | 'floors'>;

@@ -2,12 +2,13 @@
 
 import { hasReached } from '../../../modules/entry/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
+import { segmentFact } from '../../../modules/layout/index.js';
 import { recordOf } from '../cursor/cursor.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { sessionRecord } from '../cursor/reset.js';
 import { KEPT_PRUNED } from '../cursor/restores.js';
 import { continuity } from './decision.js';
-import { noteFact, noteOf, type SourceNotes, segmentFact } from './facts.js';
+import { noteFact, noteOf, type SourceNotes } from './facts.js';
 
 type Segments = Pick<Layout, 'segments'>;
 

@@ -3,10 +3,10 @@
  * its lost copies are reported. The report belongs to the whole direction, and is stored beside the acceptance of reports.
  */
 import type { Layout } from '../../../modules/layout/index.js';
+import { createdAtMsOf, segmentFact } from '../../../modules/layout/index.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import { REPLACED_REMOTE } from '../cursor/losses.js';
 import { ACCEPTED_ID, sessionRecord } from '../cursor/reset.js';
-import { createdAtMsOf, segmentFact } from './facts.js';
 
 type Segments = Pick<Layout, 'segments'>;
 

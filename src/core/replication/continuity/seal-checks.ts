@@ -3,9 +3,9 @@
  * look between the seal and the pruning. Otherwise it cannot tell whether the copies exist.
  */
 import type { Layout } from '../../../modules/layout/index.js';
+import { createdAtMsOf, segmentFact } from '../../../modules/layout/index.js';
 import type { SealCheck } from '../cursor/cursor-record.js';
 import type { FactsFor } from './decision.js';
-import { createdAtMsOf, segmentFact } from './facts.js';
 import { hasPrunedFirst } from './heirs.js';
 
 type Segments = Pick<Layout, 'segments'>;

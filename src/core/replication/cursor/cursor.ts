@@ -6,8 +6,7 @@
 
 import { comparePositions, hasReached, isSameEntry, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { show } from '../../../modules/errors.js';
-import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
-import { createdAtMsOf } from '../continuity/facts.js';
+import { createdAtMsOf, isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import type { ResolvedOptions } from '../segment/segment-events.js';
 import { CopyRuns } from './copy-run.js';
 import type { CursorRecord } from './cursor-record.js';

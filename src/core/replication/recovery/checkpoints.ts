@@ -2,7 +2,7 @@
 
 import { comparePositions, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
-import { createdAtMsOf } from '../continuity/facts.js';
+import { createdAtMsOf } from '../../../modules/layout/index.js';
 import { type Checkpoints, checkpointOf } from '../cursor/cursor.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import type { RemoteTopicLayout } from '../remote-values.js';

@@ -1,9 +1,9 @@
 /** The planned switch: lets the stopped consumers of a subscription continue on another cluster. */
 
-import { isReplaced } from '../../../core/replication/index.js';
 import { isAccountedFor, mayHaveDeletedUnread, maySwitch } from '../../../core/subscriptions/index.js';
 import type { Codecs } from '../../../modules/entry/index.js';
 import { IsthmusError, show } from '../../../modules/errors.js';
+import { isReplaced } from '../../../modules/layout/index.js';
 import { allEnded, systemClock, withSignals } from '../../../platform/index.js';
 import type { Clock } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic, waitForArrivals } from '../arrival.js';
