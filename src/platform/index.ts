@@ -1,7 +1,7 @@
 /** Shared wrappers around Node and third-party packages: clock, timers, backoff, concurrency, codecs, events and meters. */
 
-export * from '../core/detached.js';
-export * from '../core/meter.js';
+export * from '../modules/detached.js';
+export * from '../modules/meter.js';
 export * from './checksum.js';
 export * from './clock.js';
 export * from './codecs.js';

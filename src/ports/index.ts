@@ -15,9 +15,10 @@ export type {
   ObservedSegment,
   ObservedSegments,
 } from '../core/subscriptions/index.js';
+export type * from '../platform/ports/clock.js';
+export type * from '../platform/ports/random.js';
 export type * from './audited-topic.js';
 export type * from './broker-storage.js';
-export type * from './clock.js';
 export type * from './copy-store.js';
 export type * from './cursor-store.js';
 export type * from './cutover.js';
@@ -29,7 +30,6 @@ export type * from './load-source.js';
 export type * from './locked-subscription.js';
 export type * from './peer-channel.js';
 export type * from './planned-move.js';
-export type * from './random.js';
 export type * from './remote-topic.js';
 export type * from './schema-translator.js';
 export type * from './segment-host.js';

@@ -10,7 +10,6 @@
  */
 
 export type { ManualOperation } from '../core/convergence/index.js';
-export type { MetricCallback, MetricMeter, MetricObserver, MetricOptions, RemoveMetrics } from '../core/meter.js';
 export {
   comparePositions,
   formatSourcePosition,
@@ -29,6 +28,7 @@ export {
   type Segment,
 } from '../modules/layout/index.js';
 export { siblingBoundaries } from '../modules/merge-rule/index.js';
+export type { MetricCallback, MetricMeter, MetricObserver, MetricOptions, RemoveMetrics } from '../modules/meter.js';
 export { type MessageHashes, type PlannedPart, type PlanPartsOptions, planParts } from '../modules/re-batcher/index.js';
 export { bucketHash, type HashRange, hashKey, segmentHash } from '../modules/ring/index.js';
 export {

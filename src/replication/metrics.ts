@@ -2,8 +2,9 @@
  * The metrics of PIP-495 for a whole broker. A metric that the supervisor also has keeps its name, kind and unit. No series names a topic
  * or a segment, so their number depends only on the peers.
  */
-import { type MetricMeter, type MetricTable, observeMetrics, type RemoveMetrics } from '../core/meter.js';
+
 import { checkFunction, checkObject } from '../modules/errors.js';
+import { type MetricMeter, type MetricTable, observeMetrics, type RemoveMetrics } from '../modules/meter.js';
 import type { ClusterReplication } from './replication.js';
 import type { PeerStatus } from './status.js';
 

@@ -53,9 +53,9 @@ export const IDENTITY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'identity: a connection stays with the former primary',
-    file: 'adapters/postgres/primary.ts',
+    file: 'platform/postgres/primary.ts',
     from: 'systemClock.now() - this.#probedAtMs >= PROBE_EVERY_MS',
     to: 'false',
-    test: 'adapters/postgres/switchover.test.ts',
+    test: 'platform/postgres/switchover.test.ts',
   },
 ];

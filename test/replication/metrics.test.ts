@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { MetricMeter } from '../../src/core/meter.js';
+import type { MetricMeter } from '../../src/modules/meter.js';
 import { type ClusterReplication, type ObserveClusterOptions, observeCluster } from '../../src/replication/index.js';
 import { observeReplication, SharedLimit } from '../../src/runtime/index.js';
 import { Time } from '../modules/send-queue/loop/stage.js';

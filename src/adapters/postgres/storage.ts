@@ -2,12 +2,12 @@
 import type { QueryResult } from 'pg';
 import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import { callHost } from '../../platform/index.js';
+import { type ClientPool, literalQuoter, loadDriver } from '../../platform/postgres/clients.js';
+import { checkSchema } from '../../platform/postgres/schema.js';
 import type { BrokerStorage, StorageChange } from '../../ports/index.js';
-import { type ClientPool, literalQuoter, loadDriver } from './clients.js';
 import { Connections } from './connections.js';
 import { Notifications } from './notifications.js';
 import { hostPool, ownPool, type Session } from './pool.js';
-import { checkSchema } from './schema.js';
 import { Statements } from './statements.js';
 
 /** The options of `openPostgresStorage`. */

@@ -1,6 +1,8 @@
 /** Replicates one source segment to one remote topic, in order and without loss, with limited memory and rates. */
 
 export { Fifo } from '../../modules/fifo.js';
+export * from '../../modules/layout/gc-gate.js';
+export * from '../../modules/rate-limit/index.js';
 export * from './continuity/decision.js';
 export * from './continuity/facts.js';
 export * from './continuity/forgotten-sources.js';
@@ -35,7 +37,6 @@ export {
 export * from './cursor/cursor-json.js';
 export * from './cursor/cursor-record.js';
 export { buffersChecksum, deletedAt, type Evidence, entryChecksum, publishTimeOf } from './cursor/evidence.js';
-export * from './cursor/gc-gate.js';
 export * from './cursor/losses.js';
 export { OWED_LEDGERS, owedIn } from './cursor/owed-entries.js';
 export { areParentsDrained, hasStartedChild } from './cursor/parent-gate.js';
@@ -45,7 +46,6 @@ export * from './cursor/sharing.js';
 export * from './lanes/failures.js';
 export { type Plan, type PlanInput, type PlannedSend, planSends, slowPathCost } from './planning/plan-sends.js';
 export type { PreparedPlans } from './planning/prepared-plans.js';
-export * from './rate-limit.js';
 export type { Decoding } from './recovery/fingerprint.js';
 export { firstStartOf, type Takeover, takeoverOf } from './recovery/first-start.js';
 export * from './recovery/first-start-state.js';

@@ -1,8 +1,8 @@
 /** Tracks a subscription's acknowledgements in one segment. Requires consecutive entry ids that start at 0. */
 
+import { detached } from '../../modules/detached.js';
 import type { SourcePosition } from '../../modules/entry/index.js';
 import { IsthmusError } from '../../modules/errors.js';
-import { detached } from '../detached.js';
 import type { StoredEntry } from '../replication/index.js';
 import type { DeliveredEntry } from './ack-set.js';
 

@@ -8,7 +8,7 @@ import { checkProgress } from '../../../src/adapters/postgres/destination/lost-p
 import { checkedSettings } from '../../../src/adapters/postgres/destination/options.js';
 import type { Row } from '../../../src/adapters/postgres/destination/rows.js';
 import { Statements } from '../../../src/adapters/postgres/destination/statements.js';
-import { Primary } from '../../../src/adapters/postgres/primary.js';
+import { Primary } from '../../../src/platform/postgres/primary.js';
 import { HOST, ONLY_POOL, rowsAt, serverError, spanOf } from './offers.js';
 
 /** A database with these windows, and with rows in its table. Each swap of the shard `a` succeeds. */

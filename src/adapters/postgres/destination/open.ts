@@ -2,7 +2,7 @@
 import { checkInteger } from '../../../modules/errors.js';
 import type { SpanOffer, TopicDestination } from '../../../modules/forwarding/index.js';
 import { systemClock } from '../../../platform/index.js';
-import { literalQuoter, loadDriver } from '../clients.js';
+import { literalQuoter, loadDriver } from '../../../platform/postgres/clients.js';
 import { Database } from './database.js';
 import { Lanes } from './lanes.js';
 import { checkedPools, checkedSettings, type PostgresDestinationOptions, type PostgresPool } from './options.js';

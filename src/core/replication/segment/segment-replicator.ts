@@ -1,5 +1,5 @@
+import { detached } from '../../../modules/detached.js';
 import { comparePositions, hasReached, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
-import { detached } from '../../detached.js';
 import { isRemoteReplaced } from '../continuity/facts.js';
 import type { Sharing } from '../cursor/sharing.js';
 import { Lanes } from '../lanes/lanes.js';

@@ -3,11 +3,11 @@
  * docs/internals/testing.md. It contains no payloads, and only the first digits of the hashes of keys.
  */
 
+import { detached } from '../../../modules/detached.js';
 import { type Entry, parseEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import { shapeOf, shapeText } from '../../../modules/join-lattice/internal.js';
 import { hasShape } from '../../../modules/layout/index.js';
 import { FULL_RANGE, hashKey } from '../../../modules/ring/index.js';
-import { detached } from '../../detached.js';
 import type { ContinuityFacts } from '../continuity/decision.js';
 import type { CursorRecord } from '../cursor/cursor-record.js';
 import type { SourceLoss } from '../cursor/losses.js';

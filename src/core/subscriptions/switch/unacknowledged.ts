@@ -4,9 +4,9 @@
  * one cluster may be divided into several entries on another.
  */
 
+import { detached } from '../../../modules/detached.js';
 import { type Codecs, type Entry, entryKey, parseEntry } from '../../../modules/entry/index.js';
 import { eachMessage } from '../../comparison/index.js';
-import { detached } from '../../detached.js';
 import { ackSetOf, countUnacknowledged, type DeliveredEntry, isUnacknowledged } from '../ack-set.js';
 import { type Arrivals, hasArrived, type Origin, originOf } from '../arrivals.js';
 import { BacklogSet, type Identity } from '../entry-set.js';

@@ -4,9 +4,9 @@ import { PassThrough } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
 import pg from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type ClientPool, clientBeside, clientLike } from '../../../src/adapters/postgres/clients.js';
-import { Primary } from '../../../src/adapters/postgres/primary.js';
 import { systemClock } from '../../../src/platform/index.js';
+import { type ClientPool, clientBeside, clientLike } from '../../../src/platform/postgres/clients.js';
+import { Primary } from '../../../src/platform/postgres/primary.js';
 
 type Wrap = (pool: pg.Pool) => ClientPool;
 
