@@ -72,8 +72,8 @@ const OF_MUTATION: Options = {
   exclude: [
     ...SLOW,
     ...LONG_RUN,
-    'test/core/convergence/convergence.test.ts',
-    'test/core/layout-changes/model.test.ts',
+    'test/replication/convergence/convergence.test.ts',
+    'test/replication/layout-changes/model.test.ts',
     'test/core/subscriptions/cuts.test.ts',
     'test/core/*/{controller,segment}-events.test.ts',
   ],

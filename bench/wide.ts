@@ -5,7 +5,7 @@ import { applyShape } from 'isthmus/core';
 import { shapeOf } from 'isthmus/join-lattice';
 import { formatLayout, parseLayout } from 'isthmus/replication';
 import type { Layout } from 'isthmus/send-queue';
-import { layoutWith, WAYS, type Way, WideStage } from '../test/replication/wide-stage.js';
+import { layoutWith, WAYS, type Way, WideStage } from '../test/replication/cluster/wide-stage.js';
 import { cpuNsOf, liveHeapBytes } from './cluster/measures.js';
 import { median, type Row } from './harness.js';
 

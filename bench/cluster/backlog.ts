@@ -1,8 +1,8 @@
 /** The CPU time for each batch of a backlog, sender and receiver together, beside one `replicateTopic` for each topic on the same stores. */
 import { createLayout } from 'isthmus';
 import { type CopyRequest, type ReplicationDestination, replicateTopic } from 'isthmus/send-queue';
-import { newStage } from '../../test/replication/stage.js';
-import { destinationOf, LOOP_FORMAT, sourceOf } from '../../test/replication/topic-ports.js';
+import { newStage } from '../../test/replication/cluster/stage.js';
+import { destinationOf, LOOP_FORMAT, sourceOf } from '../../test/replication/cluster/topic-ports.js';
 import { median, type Row, rowOf } from '../harness.js';
 import { checkCopied, cpuNsOf, liveHeapBytes, timeUntil, topicNames } from './measures.js';
 

@@ -1,6 +1,6 @@
 /** The CPU time of each call of a running cluster, with many topics and with few. It includes the work that the call causes on both sides. */
 import { createLayout, deleteTopic } from 'isthmus/replication';
-import { newStage } from '../../test/replication/stage.js';
+import { newStage } from '../../test/replication/cluster/stage.js';
 import { type Row, rowOf } from '../harness.js';
 import { checkCopied, cpuNsOf, liveHeapBytes, timeUntil, topicNames } from './measures.js';
 

@@ -1,6 +1,6 @@
 /** 10,000 idle topics and two peers: the cost at rest, and the time to heal a failover of one peer. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { newStage } from '../../test/replication/stage.js';
+import { newStage } from '../../test/replication/cluster/stage.js';
 import type { Row } from '../harness.js';
 import { cpuNsOf, goalRow, liveHeapBytes, timeUntil, topicNames } from './measures.js';
 

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import type { StageCluster } from '../../test/replication/stage.js';
+import type { StageCluster } from '../../test/replication/cluster/stage.js';
 import type { Row } from '../harness.js';
 
 export function topicNames(count: number): string[] {

@@ -1,6 +1,6 @@
 /** 1,000 busy topics and two peers, of which west is down for ten minutes, and then catches up. */
 import type { Peer } from 'isthmus/replication';
-import { newStage, type StageCluster } from '../../test/replication/stage.js';
+import { newStage, type StageCluster } from '../../test/replication/cluster/stage.js';
 import type { Row } from '../harness.js';
 import { checkCopied, goalRow, liveHeapBytes, longestDelayMs, timeUntil, topicNames } from './measures.js';
 

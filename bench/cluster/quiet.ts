@@ -1,5 +1,5 @@
 /** The delay of a quiet topic beside 100 backlogs that fill the link. */
-import { newStage } from '../../test/replication/stage.js';
+import { newStage } from '../../test/replication/cluster/stage.js';
 import type { Row } from '../harness.js';
 import { goalRow, longestDelayMs, timeUntil, topicNames } from './measures.js';
 

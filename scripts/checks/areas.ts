@@ -100,7 +100,7 @@ const TABLE = {
     tools: ['redis'],
     steps: [
       { name: 'seeds', command: 'npm run --silent test:more -- random', hasTests: true },
-      { name: 'seeds:clusters', command: 'node --import tsx test/replication/courses/run.ts 300' },
+      { name: 'seeds:clusters', command: 'node --import tsx test/replication/cluster/courses/run.ts 300' },
     ],
   },
   world: {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 const SOURCES: Readonly<Record<string, string>> = {
   'adapters/pulsar': 'pulsar/adapter',
   cli: 'pulsar/cli',
+  'modules/send-queue': 'replication/send-queue',
 };
 
 /**

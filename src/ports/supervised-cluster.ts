@@ -3,25 +3,25 @@
  * cluster, and only a remote and a channel for each other one.
  */
 
-import type { LocalPolicy } from '../core/convergence/index.js';
 import type { Condition } from '../core/health/index.js';
 import type { MemoryBudget } from '../core/replication/index.js';
 import type { Move, Moves, NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';
 import type { Layout } from '../modules/layout/index.js';
 import type { Caps } from '../modules/merge-rule/internal.js';
+import type { LocalPolicy } from '../replication/convergence/index.js';
+import type { LoadSource } from '../replication/layout-controller/ports/load-source.js';
+import type { ExchangeHandler, PeerChannel } from '../replication/layout-controller/ports/peer-channel.js';
+import type { LayoutHost } from '../replication/layout-controller/ports/segment-host.js';
 import type { AuditedTopic, AuditPorts, RepairPorts } from './audited-topic.js';
 import type { CursorStore } from './cursor-store.js';
 import type { CutoverPorts, CutoverStage } from './cutover.js';
 import type { EntrySource } from './entry-source.js';
 import type { Finding } from './finding.js';
 import type { MeetProcesses, WatchIdle } from './idle-watch.js';
-import type { LoadSource } from './load-source.js';
-import type { ExchangeHandler, PeerChannel } from './peer-channel.js';
 import type { BrokerScaling } from './private/broker-scaling.js';
 import type { Operations } from './private/operations.js';
 import type { RemoteTopic } from './remote-topic.js';
 import type { SchemaTranslator } from './schema-translator.js';
-import type { LayoutHost } from './segment-host.js';
 import type { SubscriptionCluster } from './subscription-cluster.js';
 import type { TopicAdmin } from './topic-admin.js';
 

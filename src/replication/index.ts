@@ -9,7 +9,6 @@
  * @packageDocumentation
  */
 
-export type { ManualOperation } from '../core/convergence/index.js';
 export {
   comparePositions,
   formatSourcePosition,
@@ -31,17 +30,8 @@ export { siblingBoundaries } from '../modules/merge-rule/index.js';
 export type { MetricCallback, MetricMeter, MetricObserver, MetricOptions, RemoveMetrics } from '../modules/meter.js';
 export { type MessageHashes, type PlannedPart, type PlanPartsOptions, planParts } from '../modules/re-batcher/index.js';
 export { bucketHash, type HashRange, hashKey, segmentHash } from '../modules/ring/index.js';
-export {
-  type GrantListener,
-  nextPosition,
-  type RebatchBudget,
-  type RebatchCost,
-  type Stamp,
-  type StoredBatch,
-  type Wait,
-} from '../modules/send-queue/index.js';
-export { RateBudget, type RateBudgetOptions } from './budget.js';
-export { createTopic, deleteTopic, raiseGeneration } from './generations/index.js';
+export { RateBudget, type RateBudgetOptions } from './cluster/budget.js';
+export { createTopic, deleteTopic, raiseGeneration } from './cluster/generations/index.js';
 export {
   type HashedMemoryMessage,
   type MemoryBatch,
@@ -50,8 +40,8 @@ export {
   type MemoryBrokerTopicOptions,
   type MemoryDelivery,
   type MemoryMessage,
-} from './memory/index.js';
-export { type BudgetUse, type ObserveClusterOptions, type ObservedBudget, observeCluster } from './metrics.js';
+} from './cluster/memory/index.js';
+export { type BudgetUse, type ObserveClusterOptions, type ObservedBudget, observeCluster } from './cluster/metrics.js';
 export type {
   ClusterFormat,
   ClusterRequest,
@@ -61,10 +51,10 @@ export type {
   Receive,
   ReceiverOptions,
   ReplicateClusterOptions,
-} from './options.js';
-export { createReceiver } from './receiver/index.js';
-export { replicateCluster } from './replicate-cluster.js';
-export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './replication.js';
+} from './cluster/options.js';
+export { createReceiver } from './cluster/receiver/index.js';
+export { replicateCluster } from './cluster/replicate-cluster.js';
+export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './cluster/replication.js';
 export type {
   BlockedBatch,
   ClusterReport,
@@ -75,7 +65,7 @@ export type {
   TopicCounts,
   TopicPeerStatus,
   TopicStatus,
-} from './status.js';
+} from './cluster/status.js';
 export type {
   ClusterStore,
   ReadLimit,
@@ -86,4 +76,14 @@ export type {
   TopicReads,
   TopicWork,
   TopicWrites,
-} from './store.js';
+} from './cluster/store.js';
+export type { ManualOperation } from './convergence/index.js';
+export {
+  type GrantListener,
+  nextPosition,
+  type RebatchBudget,
+  type RebatchCost,
+  type Stamp,
+  type StoredBatch,
+  type Wait,
+} from './send-queue/index.js';

@@ -5,13 +5,13 @@
  */
 export { checkCopyStore } from '../platform/index.js';
 export type { PatternCount } from '../ports/private/index.js';
+export * from '../replication/layout-controller/exchange.js';
+export * from '../replication/layout-controller/layout-controller.js';
 export type { VerifyEvent, VerifyResult } from './audit/index.js';
 export { answerOf, ClusterAdmin, type ConnectAdmin, topicShape } from './cluster-admin.js';
 export { currentLayout } from './current-layout.js';
 export * from './cutover/index.js';
 export * from './direct-remote.js';
-export * from './exchange.js';
-export * from './layout-controller.js';
 export * from './metrics.js';
 export type { ChangedDirection, CheckResult } from './operations/index.js';
 export * from './replicator.js';

@@ -11,8 +11,8 @@ import {
   observeMetrics,
   refuseRemovedOptions,
 } from '../platform/index.js';
+import type { LayoutController } from '../replication/layout-controller/layout-controller.js';
 import { HEALTH_METRICS, observeHealth, topicsWithSeries } from './health-metrics.js';
-import type { LayoutController } from './layout-controller.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
 import type { SharedLimit } from './shared-limit.js';
 import type { TopicCreatorStatus } from './topic-creator.js';

@@ -3,11 +3,11 @@
  * and the differences between the layouts of the clusters.
  */
 
-import type { ControllerStatus } from '../core/convergence/index.js';
 import { waitText } from '../core/health/index.js';
 import { STOP_REASONS } from '../core/replication/index.js';
 import { entryKey } from '../modules/entry/index.js';
-import type { LayoutController } from './layout-controller.js';
+import type { ControllerStatus } from '../replication/convergence/index.js';
+import type { LayoutController } from '../replication/layout-controller/layout-controller.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';
 import type { SegmentStatus } from './segment/driver.js';
 

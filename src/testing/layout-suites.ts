@@ -3,7 +3,6 @@
  * fresh topic for each test. The suites check only what the adapter declares in `supports`.
  */
 
-import type { Operation } from '../core/layout-changes/index.js';
 import { IsthmusError } from '../modules/errors.js';
 import { shapeOf } from '../modules/join-lattice/index.js';
 import {
@@ -16,6 +15,7 @@ import {
 } from '../modules/layout/index.js';
 import { covers, equalRanges, equalWidthSplits } from '../modules/ring/index.js';
 import type { LayoutHost } from '../ports/index.js';
+import type { Operation } from '../replication/layout-changes/index.js';
 import { allWithRetry, withRetry } from './conflicts.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import {

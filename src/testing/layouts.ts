@@ -3,7 +3,6 @@
  * results from a random sequence of operations, so its epoch, its segment ids and the replaced segments are realistic.
  */
 import * as fc from 'fast-check';
-import { applyShape } from '../core/layout-changes/index.js';
 import type { Shape } from '../modules/join-lattice/index.js';
 import {
   createLayout,
@@ -16,6 +15,7 @@ import {
   splitSegment,
 } from '../modules/layout/index.js';
 import { equalBoundaries, equalWidthSplits, formatRange, RING_END } from '../modules/ring/index.js';
+import { applyShape } from '../replication/layout-changes/index.js';
 
 /** The creation time in all generated layouts, so that they do not depend on a clock. */
 const NOW_MS = 1_700_000_000_000;

@@ -1,10 +1,10 @@
 /** Deliberate bugs in `replicateTopic` and its receiver, each with the test that then fails. */
 import type { TestedMutant } from './mutants.js';
 
-const RESTORES = 'modules/send-queue/loop/restores.test.ts';
-const COPYING = 'modules/send-queue/loop/copying.test.ts';
-const FAILOVERS = 'modules/send-queue/loop/failovers.test.ts';
-const RETENTION = 'modules/send-queue/loop/retention.test.ts';
+const RESTORES = 'replication/send-queue/loop/restores.test.ts';
+const COPYING = 'replication/send-queue/loop/copying.test.ts';
+const FAILOVERS = 'replication/send-queue/loop/failovers.test.ts';
+const RETENTION = 'replication/send-queue/loop/retention.test.ts';
 
 type Row = readonly [what: string, file: string, from: string, to: string, test: string, title: string];
 
@@ -422,5 +422,5 @@ const ROWS: readonly Row[] = [
 ];
 
 export const LOOP_MUTANTS: readonly TestedMutant[] = ROWS.map(([what, file, from, to, test, title]) => {
-  return { what: `replicateTopic: ${what}`, file: `modules/send-queue/${file}`, from, to, test, title };
+  return { what: `replicateTopic: ${what}`, file: `replication/send-queue/${file}`, from, to, test, title };
 });

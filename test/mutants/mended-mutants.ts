@@ -4,7 +4,7 @@ import type { TestedMutant } from './mutants.js';
 export const MENDED_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'mended: a layout controller ignores a restore that its leader outlasts',
-    file: 'runtime/layout-controller.ts',
+    file: 'replication/layout-controller/layout-controller.ts',
     from: 'hasGoneBack(layout, before)) await this.reload();',
     to: 'hasGoneBack(layout, before)) this.takeLayout(layout, false);',
     test: 'runtime/restores/back-in-time.test.ts',
@@ -12,10 +12,10 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'mended: a layout controller ignores a restored layout with a known epoch',
-    file: 'core/convergence/controller.ts',
+    file: 'replication/convergence/controller.ts',
     from: 'reloaded && isRestored(layout, known)',
     to: 'reloaded && layout.epoch < known.epoch',
-    test: 'core/convergence/controller.test.ts',
+    test: 'replication/convergence/controller.test.ts',
     title: 'another one with the same epoch',
   },
   {

@@ -5,16 +5,16 @@
  */
 
 import * as fc from 'fast-check';
+import { shapeOf } from '../../src/modules/join-lattice/index.js';
+import type { Layout } from '../../src/modules/layout/index.js';
 import type {
   ControllerEffect,
   ControllerEvent,
   ControllerOptions,
   ExchangeResult,
   PolicyDecision,
-} from '../../src/core/convergence/index.js';
-import { applyShape } from '../../src/core/layout-changes/index.js';
-import { shapeOf } from '../../src/modules/join-lattice/index.js';
-import type { Layout } from '../../src/modules/layout/index.js';
+} from '../../src/replication/convergence/index.js';
+import { applyShape } from '../../src/replication/layout-changes/index.js';
 import { arbColdMarks } from '../../src/testing/cold-marks.js';
 import { arbLayout, arbShape, describeSegments, printedAs } from '../../src/testing/layouts.js';
 import { arbExchangeResult, arbManualOperation } from './exchange-values.js';

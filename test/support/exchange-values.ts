@@ -3,10 +3,10 @@
  */
 
 import * as fc from 'fast-check';
-import { EXCHANGE_ERRORS, type ExchangeResult, type ManualOperation } from '../../src/core/convergence/index.js';
 import { shapeOf } from '../../src/modules/join-lattice/index.js';
 import type { Layout, Segment } from '../../src/modules/layout/index.js';
 import { siblingBoundaries } from '../../src/modules/merge-rule/index.js';
+import { EXCHANGE_ERRORS, type ExchangeResult, type ManualOperation } from '../../src/replication/convergence/index.js';
 import { arbBucketSplits } from '../../src/testing/layouts.js';
 import { arbPeerState } from './peer-states.js';
 

@@ -1,6 +1,6 @@
-import type { Operation } from '../../src/core/layout-changes/index.js';
 import { type Layout, mergeSegments, rebucketSegment, splitSegment } from '../../src/modules/layout/index.js';
 import { equalWidthSplits } from '../../src/modules/ring/index.js';
+import type { Operation } from '../../src/replication/layout-changes/index.js';
 
 /** Applies a split, merge or bucket change to a layout, with the same result as on an unmodified Pulsar broker. */
 export function executeOperation(layout: Layout, operation: Operation, nowMs: number): Layout {

@@ -2,6 +2,10 @@
  * The HTTP endpoint through which controllers exchange layouts, as a fetch-style handler that any HTTP server can mount. It
  * authenticates the calling cluster, and passes only valid requests to the host's callback.
  */
+
+import { checkInteger, IsthmusError, isRecord, show } from '../../modules/errors.js';
+import { callHost } from '../../platform/index.js';
+import type { CopyStore, ExchangeHandler } from '../../ports/index.js';
 import {
   answerRequests,
   type ExchangeErrorCode,
@@ -9,10 +13,7 @@ import {
   type ExchangeResult,
   type RefusedTopic,
   readExchangeRequests,
-} from '../../core/convergence/index.js';
-import { checkInteger, IsthmusError, isRecord, show } from '../../modules/errors.js';
-import { callHost } from '../../platform/index.js';
-import type { CopyStore, ExchangeHandler } from '../../ports/index.js';
+} from '../../replication/convergence/index.js';
 import { bearerIdentity } from './bearer.js';
 import { consumedBody, parseJson, readLimited } from './body.js';
 import { CopyHandler } from './copy-handler.js';

@@ -3,16 +3,16 @@
  * rejects only when aborted. Each peer's bearer token is sent only to that peer, and only in the Authorization header.
  */
 
+import { checkInteger, IsthmusError, isError, isRecord, show } from '../../modules/errors.js';
+import { detached, withoutSecrets, withSignals } from '../../platform/index.js';
+import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
 import {
   type ExchangeRequest,
   type ExchangeResult,
   isExchangeErrorCode,
   type RefusedTopic,
   readExchangeResults,
-} from '../../core/convergence/index.js';
-import { checkInteger, IsthmusError, isError, isRecord, show } from '../../modules/errors.js';
-import { detached, withoutSecrets, withSignals } from '../../platform/index.js';
-import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
+} from '../../replication/convergence/index.js';
 import { checkToken } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
 import { destinationHeader } from './destination.js';

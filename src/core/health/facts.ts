@@ -1,5 +1,5 @@
 /** What a supervisor knows, without any judgement. */
-import type { ControllerStatus } from '../convergence/index.js';
+import type { ControllerStatus } from '../../replication/convergence/index.js';
 import type { SegmentReport, SourceLoss, StepBack } from '../replication/index.js';
 import type { ObstacleFacts } from './findings.js';
 import type { Condition, DirectionAudit, DirectionLag, FailoverEffect, Health, StandbyStatus } from './types.js';

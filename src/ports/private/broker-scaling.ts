@@ -1,5 +1,5 @@
 /** The automatic scaling of one topic, on a cluster whose brokers decide it without regard to other clusters. */
-import type { SegmentLoad, ThresholdSettings } from '../../core/convergence/index.js';
+import type { SegmentLoad, ThresholdSettings } from '../../replication/convergence/index.js';
 
 export interface ScalingReport {
   /** The policy as it would be without the changes of `restrict`. */

@@ -1,9 +1,13 @@
 /** Repairs the layout of a topic on one cluster and runs its controller, while this process is the leader of that cluster. */
-import { DEFAULT_CAPS } from '../../core/convergence/index.js';
+
 import type { Layout } from '../../modules/layout/index.js';
 import { orUndefined, sleepOrAbort } from '../../platform/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
-import { createLayoutController, type LayoutController } from '../layout-controller.js';
+import { DEFAULT_CAPS } from '../../replication/convergence/index.js';
+import {
+  createLayoutController,
+  type LayoutController,
+} from '../../replication/layout-controller/layout-controller.js';
 import { type Context, reportFailure } from './context.js';
 import type { Leadership } from './leadership.js';
 import { noticingRecreation } from './recreation.js';

@@ -2,10 +2,11 @@
  * Layout controllers repeat an unchanged state regularly. Nobody waits for those exchanges, so they are collected for some seconds,
  * and the number of requests at rest does not grow with the number of topics.
  */
-import type { ExchangeRequest } from '../../core/convergence/index.js';
+
 import { timeOfDay } from '../../platform/index.js';
 import type { Clock, PeerChannel } from '../../ports/index.js';
-import { batchExchanges } from '../exchange.js';
+import type { ExchangeRequest } from '../../replication/convergence/index.js';
+import { batchExchanges } from '../../replication/layout-controller/exchange.js';
 
 /** Limits the layouts in one message, because Pulsar's brokers refuse messages above 5 MB. */
 const CHANGES = { maxTopics: 10, lingerMs: 100 };

@@ -1,9 +1,10 @@
 /** Makes the brokers of one cluster respect the other clusters when they split and merge the segments of a topic. */
-import { DEFAULT_CAPS, DEFAULT_THRESHOLDS, lastingMerges } from '../../core/convergence/index.js';
+
 import { messageOf } from '../../modules/errors.js';
 import { orUndefined } from '../../platform/index.js';
 import type { Clock, SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import type { BrokerScaling, ScalingLimits } from '../../ports/private/index.js';
+import { DEFAULT_CAPS, DEFAULT_THRESHOLDS, lastingMerges } from '../../replication/convergence/index.js';
 
 export interface ScalingPlan {
   readonly topic: SupervisedTopic;

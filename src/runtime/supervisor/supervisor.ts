@@ -20,8 +20,8 @@ import {
   withChecksum,
 } from '../../platform/index.js';
 import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
+import { createExchangeHandler } from '../../replication/layout-controller/exchange.js';
 import { DivisionThreads } from '../division/threads.js';
-import { createExchangeHandler } from '../exchange.js';
 import { Link } from '../segment/link.js';
 import { SharedLimit } from '../shared-limit.js';
 import { admissionsOf } from './admission.js';

@@ -8,7 +8,7 @@ import { listedSubscriptions, type TopicSettings } from '../../core/selection/in
 import type { Layout } from '../../modules/layout/index.js';
 import { getOrCreate } from '../../platform/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
-import type { LayoutController } from '../layout-controller.js';
+import type { LayoutController } from '../../replication/layout-controller/layout-controller.js';
 import type { Context } from './context.js';
 import { Direction, type DirectionPlan } from './direction.js';
 import { auditOf } from './direction-audit.js';

@@ -1,5 +1,5 @@
 /** The interface of the supervisor. */
-import type { ControllerStatus } from '../../core/convergence/index.js';
+
 import type { Condition, DirectionAudit, Health, Problem } from '../../core/health/index.js';
 import type { RateLimitSettings } from '../../core/replication/index.js';
 import type { MissingDirection } from '../../core/routing/index.js';
@@ -16,8 +16,13 @@ import type {
   Random,
   SupervisedCluster,
 } from '../../ports/index.js';
+import type { ControllerStatus } from '../../replication/convergence/index.js';
+import type {
+  LayoutController,
+  LayoutControllerEvent,
+  LayoutControllerOptions,
+} from '../../replication/layout-controller/layout-controller.js';
 import type { VerifyEvent, VerifyResult } from '../audit/index.js';
-import type { LayoutController, LayoutControllerEvent, LayoutControllerOptions } from '../layout-controller.js';
 import type { ObservedReplication } from '../metrics.js';
 import type { ChangedDirection, CheckResult } from '../operations/types.js';
 import type { acceptLosses, Replicator, ReplicatorEvent, ReplicatorOptions, ReplicatorStatus } from '../replicator.js';

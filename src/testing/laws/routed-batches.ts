@@ -3,7 +3,6 @@
  * of the messages or at the ends of the source segment, where a wrong comparison shows.
  */
 import * as fc from 'fast-check';
-import { applyShape } from '../../core/layout-changes/index.js';
 import {
   batchMessage,
   type Entry,
@@ -24,6 +23,7 @@ import {
   RING_END,
   segmentHash,
 } from '../../modules/ring/index.js';
+import { applyShape } from '../../replication/layout-changes/index.js';
 import { describeSegments, printedAs } from '../layouts.js';
 import { picked, sortedSet } from './law.js';
 

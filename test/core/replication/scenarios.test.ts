@@ -30,7 +30,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { applyShape } from '../../../src/core/layout-changes/index.js';
 import {
   afterRemoteWentBack,
   afterSourceWentBack,
@@ -42,16 +41,17 @@ import { layoutText, positionText as position, verdictLines } from '../../../src
 import { hasReached, parseSourcePosition } from '../../../src/modules/entry/index.js';
 import { createLayout, type Layout, pruneSegment, splitSegment } from '../../../src/modules/layout/index.js';
 import type { CursorRecord, SendResult } from '../../../src/ports/index.js';
+import { applyShape } from '../../../src/replication/layout-changes/index.js';
 import { createReplicator } from '../../../src/runtime/index.js';
 import { type ProcessHost, Process as SimulatedProcess } from '../../../src/simulator/process.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
+import { shape } from '../../replication/convergence/shorthand.js';
 import { codecs } from '../../support/codecs.js';
 import { HandClock } from '../../support/hand-clock.js';
 import { type Kind, type Process, SegmentStage, START_MS } from '../../support/segment-stage.js';
 import { encodeEntry } from '../../support/stage-entries.js';
 import { storedText, waitText } from '../../support/stage-text.js';
 import { until } from '../../support/until.js';
-import { shape } from '../convergence/shorthand.js';
 
 const folder = new URL('../../scenarios/replication/', import.meta.url);
 const isUpdate = process.env.UPDATE_SCENARIOS === '1';

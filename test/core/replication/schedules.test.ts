@@ -4,16 +4,16 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { applyShape } from '../../../src/core/layout-changes/index.js';
 import type { SegmentOptions } from '../../../src/core/replication/index.js';
 import { parseEntry, readBatch } from '../../../src/modules/entry/index.js';
 import { createLayout } from '../../../src/modules/layout/index.js';
+import { applyShape } from '../../../src/replication/layout-changes/index.js';
+import { shape } from '../../replication/convergence/shorthand.js';
 import { cases } from '../../support/cases.js';
 import { codecs } from '../../support/codecs.js';
 import { batch, message, single } from '../../support/rebatch.js';
 import { type Kind, type Process, SegmentStage, START_MS } from '../../support/segment-stage.js';
 import { keyAt } from '../../support/stage-text.js';
-import { shape } from '../convergence/shorthand.js';
 
 const KEYS = ['0.1', '2.7', '2.b', '5.8', '7.e', '9.1', 'c.6'].map((place) => keyAt(place) as string);
 const SHAPES = ['0/1', '0/2', '0/1 8000/1', '0/2 8000/1', '0/1 4000/2 8000/1', '0/1 4000/1 8000/1 c000/2'];

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { applyShape } from '../../../src/core/layout-changes/index.js';
 import { shapeOf } from '../../../src/modules/join-lattice/index.js';
 import { createLayout, formatLayout, parseLayout, pruneSegment } from '../../../src/modules/layout/index.js';
+import { applyShape } from '../../../src/replication/layout-changes/index.js';
 import { arbLayout } from '../../../src/testing/layouts.js';
 
 type Members = Record<string, unknown>;

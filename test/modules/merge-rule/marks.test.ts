@@ -14,7 +14,7 @@ import {
 import { equalWidthSplits } from '../../../src/modules/ring/index.js';
 import { arbColdMarks } from '../../../src/testing/cold-marks.js';
 import { arbShape } from '../../../src/testing/layouts.js';
-import { marks, marksText, shape } from '../../core/convergence/shorthand.js';
+import { marks, marksText, shape } from '../../replication/convergence/shorthand.js';
 
 const FULL = { start: 0, end: 0xffff };
 const arbList = fc

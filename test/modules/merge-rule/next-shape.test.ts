@@ -1,6 +1,5 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { effectiveCaps } from '../../../src/core/convergence/index.js';
 import { boundariesOf, equalShapes, joinShapes, type Shape } from '../../../src/modules/join-lattice/internal.js';
 import {
   type BucketMarks,
@@ -12,9 +11,10 @@ import {
 } from '../../../src/modules/merge-rule/internal.js';
 import { standingMarks } from '../../../src/modules/merge-rule/marks.js';
 import { overlaps } from '../../../src/modules/ring/index.js';
+import { effectiveCaps } from '../../../src/replication/convergence/index.js';
 import { arbColdMarks } from '../../../src/testing/cold-marks.js';
 import { arbShape } from '../../../src/testing/layouts.js';
-import { marks, peer, shape, shapeText } from '../../core/convergence/shorthand.js';
+import { marks, peer, shape, shapeText } from '../../replication/convergence/shorthand.js';
 import { cases } from '../../support/cases.js';
 import { arbPeerState } from '../../support/peer-states.js';
 

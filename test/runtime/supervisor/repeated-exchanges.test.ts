@@ -1,8 +1,8 @@
 import { createLayout } from 'isthmus';
 import { shapeOf } from 'isthmus/core';
 import { expect, it } from 'vitest';
-import { DEFAULT_CAPS } from '../../../src/core/convergence/index.js';
 import type { PeerChannel } from '../../../src/ports/index.js';
+import { DEFAULT_CAPS } from '../../../src/replication/convergence/index.js';
 import { collectExchanges, wakingTogether } from '../../../src/runtime/supervisor/repeated-exchanges.js';
 import { Process, type ProcessHost } from '../../../src/simulator/process.js';
 import { Timeline } from '../../../src/simulator/timeline.js';

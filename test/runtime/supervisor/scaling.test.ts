@@ -1,8 +1,8 @@
 /** The settings `mergeColdSegments` and `keepLowestCap`, on clusters whose brokers split by themselves. */
 import { splitSegment } from 'isthmus/core';
 import { expect, it } from 'vitest';
-import { DEFAULT_THRESHOLDS } from '../../../src/core/convergence/index.js';
 import type { ScalingLimits } from '../../../src/ports/private/index.js';
+import { DEFAULT_THRESHOLDS } from '../../../src/replication/convergence/index.js';
 import { supervise, TestCluster } from './stage.js';
 
 const MINUTES = 60_000;

@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { observeCluster, type Peer } from 'isthmus/replication';
 import { it } from 'vitest';
-import { collector } from '../../replication/collector.js';
-import { fail, MINUTE, operatorStage } from '../../replication/operator-stage.js';
+import { collector } from '../../replication/cluster/collector.js';
+import { fail, MINUTE, operatorStage } from '../../replication/cluster/operator-stage.js';
 import { expectAlerts } from '../../support/promtool.js';
 
 const RULES = 'deploy/cluster-alerts.yaml';

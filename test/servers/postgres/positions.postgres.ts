@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { until } from '../../../examples/tutorial/steps/helpers.js';
 import { memoryStore } from '../../../examples/tutorial/store.js';
 import { type PostgresServer, startPostgres } from '../../../scripts/postgres/server.js';
-import { numbers } from '../../modules/send-queue/loop/stage.js';
+import { numbers } from '../../replication/send-queue/loop/stage.js';
 import { openTopic } from '../../testing/brokers/one-topic/layout.js';
 import { type Batch, encodeBatch, formatOf, withHashes } from '../../testing/brokers/one-topic/message.js';
 import { destinationOf } from '../../testing/brokers/one-topic/receive.js';

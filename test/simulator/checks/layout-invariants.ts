@@ -1,13 +1,6 @@
 /** The invariants of layouts and controllers. The checks share no code with the decisions that they check. */
 
 import {
-  type ControllerEvent,
-  type ControllerState,
-  joinedBase,
-  statedShape,
-} from '../../../src/core/convergence/index.js';
-import { planOperations } from '../../../src/core/layout-changes/index.js';
-import {
   boundariesOf,
   equalShapes,
   parseShape,
@@ -18,6 +11,13 @@ import { type Cell, formatLayout, type Layout, parseLayout } from '../../../src/
 import { siblingBoundaries } from '../../../src/modules/merge-rule/index.js';
 import type { BucketMarks, ColdMarks, PeerState } from '../../../src/modules/merge-rule/internal.js';
 import { covers, formatRange, type HashRange } from '../../../src/modules/ring/index.js';
+import {
+  type ControllerEvent,
+  type ControllerState,
+  joinedBase,
+  statedShape,
+} from '../../../src/replication/convergence/index.js';
+import { planOperations } from '../../../src/replication/layout-changes/index.js';
 
 /**
  * Checks that a newly written layout is valid, increments the epoch, and changes at least one boundary. A repair (`isHealing`)

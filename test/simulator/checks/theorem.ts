@@ -2,13 +2,7 @@
  * Checks after a simulation that the layouts have converged: every cluster has each segment and bucket boundary that any cluster
  * needs, unless its host cannot create that boundary. The expected boundaries are computed independently of the controllers.
  */
-import {
-  type ControllerState,
-  controllerStatus,
-  joinedBase,
-  statedShape,
-} from '../../../src/core/convergence/index.js';
-import { planOperations } from '../../../src/core/layout-changes/index.js';
+
 import {
   boundariesOf,
   equalShapes,
@@ -18,6 +12,13 @@ import {
 } from '../../../src/modules/join-lattice/internal.js';
 import { equalWidthCount } from '../../../src/modules/layout/index.js';
 import { equalWidthSplits, overlaps, RING_END } from '../../../src/modules/ring/index.js';
+import {
+  type ControllerState,
+  controllerStatus,
+  joinedBase,
+  statedShape,
+} from '../../../src/replication/convergence/index.js';
+import { planOperations } from '../../../src/replication/layout-changes/index.js';
 import type { Controllers } from '../controllers/controllers.js';
 import { PULSAR_OPERATIONS } from '../controllers/layout-host-port.js';
 

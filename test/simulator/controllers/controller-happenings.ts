@@ -1,10 +1,11 @@
 /** Events for the layout controllers of a simulation: requests of operators and policies, and faults. */
-import type { LocalPolicy, ManualOperation } from '../../../src/core/convergence/index.js';
+
 import { IsthmusError } from '../../../src/modules/errors.js';
 import { shapeOf } from '../../../src/modules/join-lattice/index.js';
 import type { Segment } from '../../../src/modules/layout/index.js';
 import { siblingBoundaries } from '../../../src/modules/merge-rule/index.js';
 import { equalWidthSplits } from '../../../src/modules/ring/index.js';
+import type { LocalPolicy, ManualOperation } from '../../../src/replication/convergence/index.js';
 import { picked } from '../cluster/producers.js';
 import type { ClusterWorld } from '../worlds/cluster-world.js';
 import { clockStep, type Kind } from '../worlds/replication-happenings.js';

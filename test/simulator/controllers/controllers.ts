@@ -2,8 +2,14 @@
  * The layout controllers of a simulation. Each cluster has one leader. A leader can die, or can be replaced without noticing it.
  * A new leader knows nothing about the other clusters.
  */
-import type { ControllerState, LocalPolicy, ManualOperation, PolicyView } from '../../../src/core/convergence/index.js';
+
 import type { Layout } from '../../../src/modules/layout/index.js';
+import type {
+  ControllerState,
+  LocalPolicy,
+  ManualOperation,
+  PolicyView,
+} from '../../../src/replication/convergence/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
 import { Countdown } from '../../../src/simulator/countdown.js';
 import type { Process, ProcessHost } from '../../../src/simulator/process.js';

@@ -1,15 +1,16 @@
 /** A process that leads the layout of a topic. It runs the production layout controller on simulated ports. */
-import type {
-  ControllerEvent,
-  ControllerOptions,
-  ControllerState,
-  LocalPolicy,
-} from '../../../src/core/convergence/index.js';
+
 import { messageOf } from '../../../src/modules/errors.js';
 import { equalShapes, type Shape, shapeOf } from '../../../src/modules/join-lattice/index.js';
 import type { Layout } from '../../../src/modules/layout/index.js';
 import type { PeerState } from '../../../src/modules/merge-rule/internal.js';
 import type { ExchangeHandler, LayoutHost, PeerChannel } from '../../../src/ports/index.js';
+import type {
+  ControllerEvent,
+  ControllerOptions,
+  ControllerState,
+  LocalPolicy,
+} from '../../../src/replication/convergence/index.js';
 import {
   batchExchanges,
   createExchangeHandler,

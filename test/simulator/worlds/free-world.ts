@@ -1,6 +1,7 @@
 /** Simulates clusters without layout controllers. Only the events of the schedule change the layouts. */
-import { applyShape } from '../../../src/core/layout-changes/index.js';
+
 import { equalShapes, joinShapes, shapeOf } from '../../../src/modules/join-lattice/index.js';
+import { applyShape } from '../../../src/replication/layout-changes/index.js';
 import { checkComplete, settle } from '../checks/settling.js';
 import { ReplicationWorld } from './replication-world.js';
 

@@ -21,14 +21,15 @@ export interface Source {
 }
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const SEND_QUEUE = 'src/modules/send-queue';
+const SEND_QUEUE = 'src/replication/send-queue';
+const RELEASED_SEND_QUEUE = 'src/modules/send-queue';
 
 const isEditable = (file: string, queue: string) =>
   [`${queue}/`, 'examples/tutorial/'].some((folder) => file.startsWith(folder));
 
 export async function loadBroker({ entry, commit, edits = [] }: Source): Promise<BrokerFactory<object>> {
   const unused = new Set(edits);
-  const queue = SEND_QUEUE;
+  const queue = commit === undefined ? SEND_QUEUE : RELEASED_SEND_QUEUE;
   const textOf = (file: string) => {
     let text =
       commit !== undefined && isEditable(file, queue) ? shown(commit, file) : readFileSync(join(ROOT, file), 'utf8');

@@ -3,9 +3,9 @@
  * number of buckets of a segment. After a failed operation, the caller must read the layout again, because it may have changed.
  */
 
-import type { Operation } from '../../../core/layout-changes/index.js';
 import { RETRY, retry } from '../../../platform/index.js';
 import type { LayoutReader, OperationResult, PlanningSegmentHost } from '../../../ports/index.js';
+import type { Operation } from '../../../replication/layout-changes/index.js';
 import type { AdminResult, PulsarAdmin } from '../admin/index.js';
 import type { PulsarLayouts } from './layouts.js';
 

@@ -3,16 +3,16 @@
  * cluster's state topic (the compacted topic in which isthmus stores its state), and that cluster's controller replies there.
  */
 
+import { messageOf, show } from '../../../modules/errors.js';
+import { detached } from '../../../platform/index.js';
+import type { ExchangeHandler, PeerChannel } from '../../../ports/index.js';
 import {
   answerRequests,
   type ExchangeResult,
   type RefusedTopic,
   readExchangeRequests,
   readExchangeResults,
-} from '../../../core/convergence/index.js';
-import { messageOf, show } from '../../../modules/errors.js';
-import { detached } from '../../../platform/index.js';
-import type { ExchangeHandler, PeerChannel } from '../../../ports/index.js';
+} from '../../../replication/convergence/index.js';
 import type { StateTopic } from './topic.js';
 
 /**

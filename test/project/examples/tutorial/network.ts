@@ -7,7 +7,7 @@ import type { Batch } from '../../../../examples/tutorial/message.js';
 import { type Host, replicate } from '../../../../examples/tutorial/replicate.js';
 import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
 import { memoryStore } from '../../../../examples/tutorial/store.js';
-import { Time } from '../../../modules/send-queue/loop/stage.js';
+import { Time } from '../../../replication/send-queue/loop/stage.js';
 import { followTime } from './stage.js';
 
 export const KEYS = ['anna', 'ben', 'carla', 'dan', 'lena'];

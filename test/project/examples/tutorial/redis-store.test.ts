@@ -7,7 +7,7 @@ import { type Cluster, openCluster } from '../../../../examples/tutorial/cluster
 import { redisStore } from '../../../../examples/tutorial/redis-store.js';
 import { connectPair, messagesFor, newHost, until } from '../../../../examples/tutorial/steps/helpers.js';
 import { memoryStore, type Store, type Transaction } from '../../../../examples/tutorial/store.js';
-import { numbers } from '../../../modules/send-queue/loop/stage.js';
+import { numbers } from '../../../replication/send-queue/loop/stage.js';
 
 const LOCK = '{orders}:lock';
 

@@ -1,6 +1,6 @@
 /** The clock and the failover of a broker in virtual time. */
 import { onTestFinished, vi } from 'vitest';
-import type { Time } from '../../../modules/send-queue/loop/stage.js';
+import type { Time } from '../../../replication/send-queue/loop/stage.js';
 
 /** Lets the clock of the brokers follow the virtual time. A test can change `offsetMs`. */
 export function followTime(time: Time, offsetMs = 1_800_000_000_000): { offsetMs: number } {

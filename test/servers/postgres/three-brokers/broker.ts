@@ -15,7 +15,7 @@ import {
 } from 'isthmus/replication';
 import { type Layout, type ReplicationDestination, replicateTopic, type TopicReplication } from 'isthmus/send-queue';
 import pg from 'pg';
-import { destinationOf, LOOP_FORMAT, PLAIN_FORMAT, sourceOf } from '../../../replication/topic-ports.js';
+import { destinationOf, LOOP_FORMAT, PLAIN_FORMAT, sourceOf } from '../../../replication/cluster/topic-ports.js';
 import { post } from './post.js';
 
 export interface BrokerSettings {

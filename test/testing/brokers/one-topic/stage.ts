@@ -1,6 +1,6 @@
 /** Runs the broker for one topic in virtual time. */
 import { expect, onTestFinished } from 'vitest';
-import { Time } from '../../../modules/send-queue/loop/stage.js';
+import { Time } from '../../../replication/send-queue/loop/stage.js';
 import { consume } from './clients.js';
 import type { Host } from './host.js';
 import type { Topic } from './topic.js';

@@ -1,0 +1,50 @@
+/** Creates and deletes a topic on this cluster. */
+import type { Layout } from '../../../modules/layout/index.js';
+import { inTransaction, readFacts } from '../records.js';
+import type { ClusterStore, TopicFacts, TopicId, TopicWrites } from '../store.js';
+import { checkTarget, expectFacts, refuseStore, saveGeneration } from './store-parts.js';
+
+/**
+ * Creates a topic on this cluster, in the generation of its name. Does nothing if the topic exists, because a peer may have created it.
+ * Any process of the cluster can call it.
+ *
+ * It rejects, and changes nothing, if the store has no `createTopic` (`invalidOperation`), or if `facts` does not show the new topic
+ * (`invalidState`).
+ */
+export async function createTopic<Data>(store: ClusterStore<Data>, name: string, layout?: Layout): Promise<TopicId> {
+  checkTarget(store, name);
+  return inTransaction(store, name, async (topic) => {
+    const { exists, generation } = await readFacts(topic);
+    if (!exists) await createInGeneration(topic, generation, layout);
+    return { name, generation };
+  });
+}
+
+export async function createInGeneration<Data>(
+  topic: TopicWrites<Data>,
+  generation: number,
+  layout: Layout | undefined,
+): Promise<TopicFacts> {
+  if (topic.createTopic === undefined) refuseStore('createTopic', 'create a topic');
+  await topic.createTopic(generation, layout);
+  return expectFacts(topic, { exists: true, generation }, 'createTopic');
+}
+
+/**
+ * Deletes a topic on this cluster, and raises the generation of its name in the same transaction, so that no peer brings its messages
+ * back. Does nothing if the topic does not exist. Any process of the cluster can call it.
+ *
+ * It rejects, and changes nothing, if the store lacks `deleteTopic`, `saveGeneration` or `listGenerations` (`invalidOperation`), or if
+ * `facts` does not show the deletion and the new generation (`invalidState`).
+ */
+export async function deleteTopic<Data>(store: ClusterStore<Data>, name: string): Promise<void> {
+  checkTarget(store, name);
+  if (store.listGenerations === undefined) refuseStore('listGenerations', 'tell a new cluster of a deletion');
+  await inTransaction(store, name, async (topic) => {
+    if (topic.deleteTopic === undefined) refuseStore('deleteTopic', 'delete a topic');
+    const { exists, generation } = await readFacts(topic);
+    if (!exists) return;
+    await topic.deleteTopic();
+    await saveGeneration(topic, { exists: false, generation: generation + 1 });
+  });
+}

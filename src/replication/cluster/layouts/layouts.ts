@@ -1,0 +1,139 @@
+/** The controllers of all topics. A topic whose shapes are equal, and that has no waiting request, has no controller. */
+
+import { checkFunction, checkInteger, checkList, checkObject, refuseArgument } from '../../../modules/errors.js';
+import { equalShapes, parseShape, type Shape, shapeOf } from '../../../modules/join-lattice/index.js';
+import { hasShape, type Layout } from '../../../modules/layout/index.js';
+import type { PeerState } from '../../../modules/merge-rule/internal.js';
+import { parseRange, RING_END } from '../../../modules/ring/index.js';
+import type { ControllerStatus, ExchangeResult, ManualOperation } from '../../convergence/index.js';
+import type { IsConsumed } from '../replication.js';
+import type { ConvergenceCounts } from '../status.js';
+import type { TopicId } from '../store.js';
+import type { Described } from '../wire/index.js';
+import { Controller, type Surroundings } from './controller.js';
+import { Exchanges } from './exchanges.js';
+import type { LayoutsOptions } from './options.js';
+import { prune } from './prune.js';
+import { StoreCalls } from './store-calls.js';
+
+const OPERATIONS: readonly ManualOperation['type'][] = ['split', 'merge', 'rebucket', 'withdraw'];
+
+export class Layouts {
+  readonly #controllers = new Map<string, Controller>();
+  readonly #shared: Surroundings;
+  #peers: readonly string[] = [];
+  #onPeersKnown: () => void = () => undefined;
+
+  constructor(private readonly options: LayoutsOptions) {
+    this.#shared = {
+      options,
+      calls: new StoreCalls(options),
+      exchanges: new Exchanges(options),
+      peers: () => this.#peers,
+      ready: new Promise((resolve) => {
+        this.#onPeersKnown = resolve;
+      }),
+      onEnd: (name) => this.#controllers.delete(name),
+    };
+  }
+
+  /** Takes all stored peers, also those that are absent or paused. No layout changes before the first call. */
+  setPeers(peers: readonly string[]): void {
+    this.#onPeersKnown();
+    if (peers.length === this.#peers.length && peers.every((peer) => this.#peers.includes(peer))) return;
+    this.#peers = [...peers];
+    for (const controller of this.#controllers.values()) controller.check();
+  }
+
+  /** Call it at the first sight of a topic, and when its layout has changed. It finds the merges that were requested before a restart. */
+  onTopic({ name }: TopicId, layout: Layout | undefined): void {
+    if (this.#controllers.has(name) || (layout !== undefined && hasBoundaries(layout)))
+      this.#controllerOf(name).check();
+  }
+
+  onGone(topic: TopicId): void {
+    this.#shared.exchanges.forget(topic.name);
+    this.#controllers.get(topic.name)?.forget(topic);
+  }
+
+  /** `layout` is the stored layout of the topic, as last read. */
+  onDescribed({ name, generation }: TopicId, layout: Layout | undefined, peer: string, described: Described): void {
+    const { exchanges } = this.#shared;
+    if (described.isBrief === true) return;
+    if (layout === undefined || !hasShape(layout) || exchanges.isFixed(name, this.options.cluster)) return;
+    const shape = described.canConverge && !exchanges.isFixed(name, peer) ? shapeIn(described) : undefined;
+    if (!this.#controllers.has(name) && (shape === undefined || equalShapes(shape, shapeOf(layout)))) return;
+    this.#controllerOf(name).described(peer, { generation, shape });
+  }
+
+  onExchange(topic: TopicId, state: PeerState, from: string): Promise<ExchangeResult> {
+    return this.options.clock.untilEnd(this.#controllerOf(topic.name).answer(topic, state, from));
+  }
+
+  async changeLayout(name: string, operation: ManualOperation): Promise<void> {
+    checkName(name);
+    checkOperation(operation);
+    await this.options.clock.untilEnd(this.#controllerOf(name).operate(operation));
+  }
+
+  async pruneSegments(name: string, isConsumed: IsConsumed): Promise<readonly number[]> {
+    checkName(name);
+    checkFunction('isConsumed', isConsumed);
+    const { calls, ready } = this.#shared;
+    const ids = await this.options.clock.untilEnd(ready.then(() => prune(calls, this.options, name, isConsumed)));
+    if (ids.length > 0) this.options.onChanged(name);
+    return ids;
+  }
+
+  convergenceOf(name: string): ControllerStatus | undefined {
+    return this.#controllers.get(name)?.status;
+  }
+
+  countsOf(peer: string): ConvergenceCounts {
+    const counts = { divergedTopics: 0, divergedRanges: 0, lagMs: 0, ...this.#shared.exchanges.countsOf(peer) };
+    for (const controller of this.#controllers.values()) {
+      const difference = controller.differenceTo(peer);
+      if (difference === undefined) continue;
+      counts.divergedTopics++;
+      counts.divergedRanges += difference.ranges;
+      counts.lagMs = Math.max(counts.lagMs, this.options.clock.nowMs - difference.sinceMs);
+    }
+    return counts;
+  }
+
+  #controllerOf(name: string): Controller {
+    const controller = this.#controllers.get(name) ?? new Controller(this.#shared, name);
+    this.#controllers.set(name, controller);
+    return controller;
+  }
+}
+
+/** Only a boundary can have a cold mark. */
+function hasBoundaries({ active }: Layout): boolean {
+  return active.length > 1 || active.some(({ entryBucketSplits }) => entryBucketSplits.length > 0);
+}
+
+/** Returns undefined for a malformed description. The loop of the topic reports it. */
+function shapeIn({ segments }: Described): Shape | undefined {
+  try {
+    return parseShape({ cells: segments });
+  } catch {
+    return undefined;
+  }
+}
+
+function checkName(name: string): void {
+  if (typeof name !== 'string') refuseArgument('topic', name, 'the name of a topic');
+}
+
+/** The state machine checks the values against the layout. */
+function checkOperation(operation: ManualOperation): void {
+  checkObject('operation', operation);
+  if (!OPERATIONS.includes(operation.type)) {
+    refuseArgument('operation.type', operation.type, `one of ${OPERATIONS.join(', ')}`);
+  }
+  if (operation.type === 'rebucket') checkList('operation.splits', operation.splits);
+  if (operation.type !== 'withdraw') return;
+  if ('boundary' in operation) checkInteger('operation.boundary', operation.boundary, 1, RING_END);
+  else parseRange(operation.range, 'operation.range', 'invalidArgument');
+}

@@ -1,0 +1,38 @@
+/** What the layouts need from the replication. */
+import type { Segment } from '../../../modules/layout/index.js';
+import type { Caps, PeerState } from '../../../modules/merge-rule/internal.js';
+import type { Outcome } from '../../../modules/tasks/index.js';
+import type { Now } from '../options.js';
+import type { ClusterStore, TopicId } from '../store.js';
+import type { Exchanged, Failed, Refusal } from '../wire/index.js';
+
+interface Place {
+  readonly topic: string;
+  readonly peer?: string;
+  readonly cause?: unknown;
+}
+
+/** The shared clock. Its waits and calls never resolve after the end. */
+export interface LayoutsClock {
+  readonly nowMs: number;
+  sleep(ms: number): Promise<void>;
+  start(task: () => Promise<unknown>): void;
+  call<Value>(name: string, work: () => Promise<Value>, place: Place): Promise<Outcome<Value>>;
+  report(code: 'callFailed' | 'mergeDropped' | 'capsExceeded', problem: string, place: Place): unknown;
+  /** Rejects at the end. */
+  untilEnd<Value>(work: Promise<Value>): Promise<Value>;
+}
+
+export interface LayoutsOptions {
+  readonly store: Pick<ClusterStore<unknown>, 'topic' | 'transaction'>;
+  readonly cluster: string;
+  readonly caps: Caps;
+  readonly now: Now;
+  readonly clock: LayoutsClock;
+  /** Returns undefined for an absent peer. */
+  exchange(peer: string, topic: TopicId, state: PeerState): Promise<Exchanged | Refusal | Failed> | undefined;
+  /** True if no peer needs this sealed segment. */
+  isDrained(topic: TopicId, segment: Segment): boolean;
+  /** Called after a new layout has been stored. */
+  onChanged(name: string): void;
+}

@@ -1,0 +1,24 @@
+/** What a link needs from its owner. */
+import type { CallFacts, Tasks } from '../../../modules/tasks/index.js';
+import type { Now, Receive } from '../options.js';
+
+export type LinkClock = Pick<Tasks<unknown, CallFacts>, 'nowMs' | 'isOver' | 'sleep' | 'start'>;
+
+/** A peer is `unreachable` after several failed probes in a row, also if only its store fails. */
+export type LinkState = 'starting' | 'connected' | 'unreachable';
+
+export interface LinkOptions<Data> {
+  readonly from: string;
+  readonly to: string;
+  readonly send: Receive<Data>;
+  /** Counts the batches, and 256 bytes for each copy. A larger batch travels alone. */
+  readonly maxRequestBytes: number;
+  readonly maxBytesPerSecond?: number | undefined;
+  readonly clock: LinkClock;
+  /** It measures a request more exactly than the ticks of the clock, but it can jump or stand still. */
+  readonly now: Now;
+  /** Called after `state` has changed. */
+  onState(): void;
+  /** Called while the peer is unreachable, at most twice a minute. */
+  onUnreachable(cause: unknown): void;
+}

@@ -1,0 +1,138 @@
+/** The copies of one call of `store`, on their way through a link. */
+import type { CopyAnswer } from '../../send-queue/index.js';
+import {
+  COPY_BYTES,
+  type CopyRun,
+  dataOf,
+  firstOfRuns,
+  type RunRequest,
+  restOfRuns,
+} from '../../send-queue/internal.js';
+import type { TopicId } from '../store.js';
+import {
+  type Answer,
+  type Failed,
+  isRefusal,
+  type LoadedJob,
+  type Refusal,
+  runOf,
+  type Stored,
+  type StoreJob,
+} from '../wire/index.js';
+import type { Flow, Slice, Work } from './work.js';
+
+export interface Copied {
+  readonly type: 'copied';
+  /** For the first copies. The peer has not stored the later copies. */
+  readonly answers: readonly CopyAnswer[];
+  /** Set if the peer has confirmed all copies in `answers`, and has rejected the next copy. */
+  readonly rejection: string | undefined;
+}
+
+export interface StoreEvents {
+  /** The last slice is on its way, or will never be. It can be called again. */
+  onSent(): void;
+  onDone(result: Copied | Refusal | Failed): void;
+}
+
+/** A smaller job is refused if it comes too early. Sending it again costs less than a wait for a job that may be lost. */
+const BYTES_TO_WAIT = 64 * 1024;
+
+export class StoreWork<Data> implements Work<Data> {
+  readonly number: number;
+  readonly hasCopies = true;
+  isDone = false;
+  bytes = 0;
+  /** The copies that are not confirmed yet. The list ends before a rejected copy. */
+  #runs: readonly CopyRun<Data>[];
+  readonly #job: Omit<StoreJob, 'runs'>;
+  readonly #isEarly: boolean;
+  readonly #answers: CopyAnswer[] = [];
+  #rejection: string | undefined;
+  /** How often the first of those copies has been sent. */
+  #sends = 0;
+
+  constructor(
+    readonly flow: Flow,
+    { name, generation }: TopicId,
+    { producer, runs, isEarly }: RunRequest<Data>,
+    private readonly events: StoreEvents,
+  ) {
+    this.number = flow.jobCount++;
+    this.#job = { kind: 'store', topic: name, generation, request: { producer } };
+    this.#isEarly = isEarly === true;
+    this.#runs = runs;
+    this.bytes = this.slice(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY).bytes;
+  }
+
+  slice(maxBytes: number, maxCopies: number): Slice<Data> {
+    let count = 0;
+    let bytes = 0;
+    for (const { batches } of this.#runs) {
+      for (const batch of batches) {
+        const withNext = bytes + batch.bytes + COPY_BYTES;
+        if (count > 0 && (withNext > maxBytes || count >= maxCopies)) return this.#sliceOf(count, bytes);
+        bytes = withNext;
+        count++;
+      }
+    }
+    return this.#sliceOf(count, bytes);
+  }
+
+  load({ count, bytes }: Slice<Data>): LoadedJob<Data> {
+    const runs = firstOfRuns(this.#runs, count);
+    const batches: Data[] = [];
+    for (const run of runs) for (const batch of run.batches) batches.push(dataOf(batch));
+    this.#sends++;
+    if (bytes >= this.bytes) this.events.onSent();
+    const mayWait = (this.#isEarly && bytes >= BYTES_TO_WAIT) || undefined;
+    return { job: { ...this.#job, runs: runs.map(runOf), mayWait }, batches };
+  }
+
+  take(answer: Answer, slice: Slice<Data>): void {
+    if (answer.type === 'stored') this.#takeStored(answer, slice);
+    else if (isRefusal(answer)) this.#finish(answer);
+  }
+
+  fail(failure: Failed): void {
+    this.#finish(failure);
+  }
+
+  #sliceOf(count: number, bytes: number): Slice<Data> {
+    return { work: this, count, bytes, batchBytes: bytes - count * COPY_BYTES };
+  }
+
+  #takeStored({ answers, rejected }: Stored, slice: Slice<Data>): void {
+    const sent = firstOfRuns(this.#runs, slice.count);
+    const start = this.#answers.length;
+    // An earlier request without a response has probably stored a duplicate. The loop would take it for the copy of a second sender.
+    const ofDuplicate = this.#sends > 1 ? 'stored' : 'duplicate';
+    this.#sends = 0;
+    for (const [i, given] of answers.entries()) {
+      const answer = given === 'duplicate' ? ofDuplicate : given;
+      for (let left = sent[i]?.batches.length ?? 0; left > 0; left--) this.#answers.push(answer);
+    }
+    const isConfirmed = answers.every((answer) => answer === 'stored' || answer === 'duplicate');
+    if (!isConfirmed || (rejected === undefined && answers.length < sent.length)) {
+      this.#finish({ type: 'copied', answers: this.#answers, rejection: undefined });
+      return;
+    }
+    if (rejected !== undefined) {
+      // The peer does not know the positions within a run, so the batches before the rejected batch need a run of their own.
+      this.#runs = firstOfRuns(this.#runs, rejected.index);
+      this.#rejection = rejected.reason;
+    }
+    this.#runs = restOfRuns(this.#runs, this.#answers.length - start);
+    this.bytes -= slice.bytes;
+    if (this.#runs.length > 0) return;
+    this.flow.isSuspect = false;
+    this.#finish({ type: 'copied', answers: this.#answers, rejection: this.#rejection });
+  }
+
+  #finish(result: Copied | Refusal | Failed): void {
+    this.isDone = true;
+    this.#runs = [];
+    this.events.onSent();
+    this.events.onDone(result);
+  }
+}

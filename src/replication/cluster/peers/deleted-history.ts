@@ -1,0 +1,112 @@
+/**
+ * The work of a first join at the earliest message: the peer starts after the batches and segments that were deleted before. This only
+ * saves a false report of a loss, so the join does not wait long for a topic that fails or hangs. The loop of that topic reports the failure.
+ */
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
+import { inTransaction, layoutOf, readFacts } from '../records.js';
+import type { TopicFacts, TopicReads } from '../store.js';
+import { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from '../topics/index.js';
+import { deletedHistoryOf } from './bounds.js';
+import type { PeersContext } from './context.js';
+
+/** The join waits so long for one step in a topic. */
+const STEP_MS = 1_000;
+/** After so many steps in a row have hung, the join gives up the others, so that hung topics delay the peer only once. */
+const MAX_HUNG_STEPS = 8;
+/** The pauses between these attempts take about three seconds. They do not pass while the whole store is down. */
+const MAX_ATTEMPTS = 6;
+
+interface History {
+  readonly owner: ProgressOwner;
+  /** Each segment with the last position that it has deleted. */
+  readonly starts: readonly (readonly [Segment, SourcePosition | undefined])[];
+}
+
+export class DeletedHistory<Data> {
+  /** A failover of the store can lose these starts. A new look would also pass what was deleted after the join. */
+  readonly #found = new Map<string, History>();
+  /** The failed attempts in a row, by topic. */
+  readonly #failures = new Map<string, number>();
+  #hungSteps = 0;
+
+  constructor(
+    private readonly context: PeersContext<Data>,
+    private readonly peer: string,
+    private readonly isCancelled: () => boolean,
+  ) {}
+
+  get fixedTopics(): readonly string[] {
+    return [...this.#found.keys()];
+  }
+
+  has(name: string): boolean {
+    return this.#found.has(name);
+  }
+
+  /** Rejects if it should be called again. */
+  async prepare(name: string): Promise<void> {
+    const history = this.#found.get(name) ?? (await this.#attempt(name, () => this.#look(name)));
+    if (history === undefined) return;
+    this.#found.set(name, history);
+    await this.restore(name);
+  }
+
+  /** Stores the starts that the topic lacks. Rejects if it should be called again. */
+  async restore(name: string): Promise<void> {
+    const history = this.#found.get(name);
+    if (history !== undefined) await this.#attempt(name, () => this.#store(name, history));
+  }
+
+  async #look(name: string): Promise<History | undefined> {
+    const topic = this.context.store.topic(name);
+    const facts = await readFacts(topic);
+    if (!facts.exists) return undefined;
+    const owner = this.#ownerOf(facts);
+    const starts = await deletedHistoryOf(topic, layoutOf(facts));
+    // Progress comes from `replicateTopic`, or from an earlier process. A deletion since then can be a loss.
+    return starts.length === 0 || (await hasProgress(topic, owner, facts)) ? undefined : { owner, starts };
+  }
+
+  async #store(name: string, history: History): Promise<void> {
+    const { store } = this.context;
+    if ((await missingStarts(store.topic(name), history)).length === 0) return;
+    await inTransaction(store, name, async (topic) => {
+      // This runs under the lock of the topic, so a late transaction cannot overwrite the work of a later join.
+      if (this.isCancelled()) return;
+      for (const [segment, upTo] of await missingStarts(topic, history)) {
+        await storeStart(topic, history.owner, segment, upTo);
+      }
+    });
+  }
+
+  /** Returns undefined if the step is given up. */
+  async #attempt<Value>(name: string, step: () => Promise<Value>): Promise<Value | undefined> {
+    if (this.#hungSteps >= MAX_HUNG_STEPS) return undefined;
+    const { clock } = this.context;
+    const place = { peer: this.peer, topic: name };
+    const outcome = await Promise.race([clock.call('the look at deleted batches', step, place), clock.sleep(STEP_MS)]);
+    this.#hungSteps = outcome === undefined ? this.#hungSteps + 1 : 0;
+    const attempts = (this.#failures.get(name) ?? 0) + 1;
+    this.#failures.delete(name);
+    if (outcome === undefined) return undefined;
+    if ('value' in outcome) return outcome.value;
+    if (attempts === MAX_ATTEMPTS) return undefined;
+    this.#failures.set(name, attempts);
+    throw outcome.cause;
+  }
+
+  #ownerOf({ generation }: TopicFacts): ProgressOwner {
+    return { cluster: this.context.settings.cluster, peer: this.peer, facts: { generation } };
+  }
+}
+
+async function missingStarts<Data>(topic: TopicReads<Data>, { owner, starts }: History): Promise<History['starts']> {
+  const facts = await readFacts(topic);
+  const missing: History['starts'][number][] = [];
+  for (const [segment, upTo] of starts) {
+    if (!hasSegment(facts, owner, segment)) continue;
+    if ((await loadProgress(topic, owner, segment)) === undefined) missing.push([segment, upTo]);
+  }
+  return missing;
+}

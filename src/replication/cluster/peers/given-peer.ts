@@ -1,0 +1,117 @@
+/** A peer whose transport this process has. It is sent to only while the stored state allows that. */
+import { IsthmusError, show } from '../../../modules/errors.js';
+import type { Peer } from '../options.js';
+import type { SenderControls } from '../topics/index.js';
+import type { PeersContext, Senders } from './context.js';
+import { Joining } from './joining.js';
+import { memberOf } from './state.js';
+import type { StateRecord } from './state-record.js';
+
+interface Sending {
+  readonly sender: SenderControls;
+  isPaused: boolean;
+  pausedTopics: ReadonlySet<string>;
+}
+
+export class GivenPeer<Data> {
+  readonly joining: Joining<Data>;
+  #sending: Sending | undefined;
+  /** Since when the peer has had no sender. */
+  #waitsSinceMs: number;
+  readonly #waiters: { resolve(): void; reject(error: unknown): void }[] = [];
+
+  constructor(
+    private readonly context: PeersContext<Data>,
+    private readonly record: StateRecord<Data>,
+    private readonly senders: Senders<Data>,
+    private readonly name: string,
+    private peer: Peer<Data>,
+    onReadiness: () => void,
+  ) {
+    this.#waitsSinceMs = context.clock.nowMs;
+    this.joining = new Joining(context, record, senders, name, onReadiness);
+  }
+
+  get isSending(): boolean {
+    return this.#sending !== undefined;
+  }
+
+  /** True if another process has removed the peer. */
+  get isRemoved(): boolean {
+    const { state } = this.record;
+    return state !== undefined && this.joining.isUndoneBy(memberOf(state, this.name));
+  }
+
+  /** Resolves at the next `followState` that finds the join complete. */
+  untilJoined(): Promise<void> {
+    return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
+  }
+
+  /** The next `followState` starts a link with the new transport. */
+  replaceTransport(peer: Peer<Data>): void {
+    if (peer.send === this.peer.send && peer.maxBytesPerSecond === this.peer.maxBytesPerSecond) return;
+    this.peer = peer;
+    this.#stop();
+  }
+
+  /** Starts, pauses, resumes or stops the sending, as the stored state says. */
+  followState(): void {
+    const member = memberOf(this.record.state, this.name);
+    if (member === undefined || !this.joining.isReady) return this.#stop();
+    this.#sending ??= this.#start();
+    const { openTopics } = this.joining;
+    applyPauses(this.#sending, member.isPaused, new Set([...member.pausedTopics, ...openTopics]));
+    if (openTopics.length === 0) for (const { resolve } of this.#waiters.splice(0)) resolve();
+  }
+
+  close(): void {
+    this.joining.cancel();
+    this.#stop();
+    const error = new IsthmusError('invalidOperation', `the peer ${show(this.name)} was removed before it had joined`);
+    for (const { reject } of this.#waiters.splice(0)) reject(error);
+  }
+
+  #start(): Sending {
+    const { peer } = this;
+    // A loop whose progress a failover has removed reads the excluded history. A later read of the record shows that failover.
+    const confirmStarts = async (): Promise<void> => {
+      await this.record.refresh();
+      checkOpen();
+    };
+    const checkOpen = (): void => {
+      if (this.#sending?.sender !== sender) throw new IsthmusError('invalidOperation', 'the link has been closed');
+    };
+    const guardedSend: Peer<Data>['send'] = async (request) => {
+      if (request.batches.length > 0) await confirmStarts();
+      return peer.send(request);
+    };
+    const sender = this.senders.join(this.name, {
+      send: this.joining.excludesBatches ? guardedSend : (request) => peer.send(request),
+      maxBytesPerSecond: peer.maxBytesPerSecond,
+      waitsSinceMs: this.#waitsSinceMs,
+      confirmStart: async (topic, hasProgress) => {
+        if (!this.joining.guardsStart(topic)) return;
+        if (!hasProgress) await confirmStarts();
+        await this.joining.checkStart(topic);
+        checkOpen();
+      },
+    });
+    return { sender, isPaused: false, pausedTopics: new Set() };
+  }
+
+  #stop(): void {
+    if (this.#sending === undefined) return;
+    this.#sending = undefined;
+    this.#waitsSinceMs = this.context.clock.nowMs;
+    this.senders.leave(this.name);
+  }
+}
+
+function applyPauses(sending: Sending, isPaused: boolean, after: ReadonlySet<string>): void {
+  const { sender, pausedTopics: before } = sending;
+  for (const topic of after) if (!before.has(topic)) sender.setTopicPaused(topic, true);
+  if (isPaused !== sending.isPaused) sender.setPaused(isPaused);
+  for (const topic of before) if (!after.has(topic)) sender.setTopicPaused(topic, false);
+  sending.isPaused = isPaused;
+  sending.pausedTopics = after;
+}

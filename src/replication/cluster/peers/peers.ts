@@ -1,0 +1,164 @@
+/** The peers of a cluster, and the operations on them. Each operation is stored first, and the senders then follow the stored state. */
+import { checkObject, refuseArgument } from '../../../modules/errors.js';
+import type { Peer } from '../options.js';
+import { checkPeer } from '../settings.js';
+import type { BlockedBatch } from '../status.js';
+import type { PeersContext, Senders } from './context.js';
+import { GivenPeer } from './given-peer.js';
+import { memberOf, withMember, withoutPeer, withPause } from './state.js';
+import { StateRecord } from './state-record.js';
+
+/** The record is read so often, to find a failover of the store, or a change by another process. */
+const REFRESH_MS = 5_000;
+
+/** What the status shows of a peer, apart from its sender. */
+export interface Membership {
+  readonly name: string;
+  readonly isGiven: boolean;
+  readonly joinFailure: string | undefined;
+  /** The topics that the sender has paused because they have no start yet. */
+  readonly openTopics: readonly string[];
+  readonly skippedBatches: number;
+  readonly losses: number;
+  /** The time since this process has last reported a loss. */
+  readonly sinceLossMs: number | undefined;
+}
+
+export interface PeersStatus {
+  readonly isLoaded: boolean;
+  readonly failure: string | undefined;
+  readonly peers: readonly Membership[];
+}
+
+export class Peers<Data> {
+  readonly #record: StateRecord<Data>;
+  readonly #given = new Map<string, GivenPeer<Data>>();
+  readonly #lastLossAtMs = new Map<string, number>();
+
+  /** `onChange` is called when the results of `names` or `mayDelete` may have changed. */
+  constructor(
+    private readonly context: PeersContext<Data>,
+    private readonly senders: Senders<Data>,
+    private readonly onChange?: () => void,
+  ) {
+    this.#record = new StateRecord(context, {
+      onChange: () => this.#followState(),
+      onRestored: () => senders.takeRestore(),
+      onRolledBack: (stored, known) => {
+        for (const [name, { joining }] of this.#given) joining.takeRollback(memberOf(stored, name));
+        this.#followState();
+        return [...this.#given.values()].reduce((state, { joining }) => joining.withMissingStarts(state), known);
+      },
+    });
+  }
+
+  /** Throws for an invalid peer, before anything starts. */
+  start(peers: Readonly<Record<string, Peer<Data>>>): void {
+    const { clock, settings } = this.context;
+    checkObject('peers', peers);
+    if (Symbol.iterator in peers) refuseArgument('peers', peers, 'an object with the name of each peer as a key');
+    const entries = Object.entries(peers);
+    for (const [name, peer] of entries) checkPeer(name, peer, settings.cluster);
+    for (const [name, peer] of entries) this.#give(name, peer);
+    clock.start(async () => {
+      for (;;) {
+        await this.#record.refresh();
+        await clock.sleep(REFRESH_MS);
+      }
+    });
+  }
+
+  /** The stored and the given peers. It is undefined while the stored ones are unknown. */
+  names(): string[] | undefined {
+    return this.#record.state === undefined ? undefined : this.#knownNames();
+  }
+
+  /** True if each peer has a sender, so that the senders alone decide what may be deleted. */
+  mayDelete(): boolean {
+    return this.names()?.every((name) => this.#given.get(name)?.isSending) ?? false;
+  }
+
+  async add(name: string, peer: Peer<Data>): Promise<void> {
+    checkPeer(name, peer, this.context.settings.cluster);
+    const given = this.#given.get(name) ?? this.#give(name, peer);
+    given.replaceTransport(peer);
+    const joined = given.untilJoined();
+    this.#followState();
+    await this.context.clock.untilEnd(joined);
+  }
+
+  /** The sending stops at once. The peer is absent until its removal is stored. */
+  async remove(name: string): Promise<void> {
+    checkName('the peer', name);
+    this.#withdraw(name);
+    await this.context.clock.untilEnd(this.#record.update((state) => withoutPeer(state, name)));
+  }
+
+  async setPaused(name: string, topic: string | undefined, isPaused: boolean): Promise<void> {
+    checkName('the peer', name);
+    if (topic !== undefined) checkName('the topic', topic);
+    await this.context.clock.untilEnd(this.#record.update((state) => withPause(state, name, topic, isPaused)));
+  }
+
+  async skip(batch: BlockedBatch): Promise<void> {
+    const { clock } = this.context;
+    if (await clock.untilEnd(this.senders.skip(batch))) await clock.untilEnd(this.#count(batch.peer, 'skippedBatches'));
+  }
+
+  countLoss(name: string): void {
+    const { clock } = this.context;
+    this.#lastLossAtMs.set(name, clock.nowMs);
+    clock.start(() => this.#count(name, 'losses'));
+  }
+
+  status(): PeersStatus {
+    const { state, failure } = this.#record;
+    const peers = this.#knownNames().map((name): Membership => {
+      const { skippedBatches = 0, losses = 0 } = memberOf(state, name) ?? {};
+      const given = this.#given.get(name);
+      const lossAtMs = this.#lastLossAtMs.get(name);
+      const sinceLossMs = lossAtMs === undefined ? undefined : this.context.clock.nowMs - lossAtMs;
+      const { failure: joinFailure, openTopics = [] } = given?.joining ?? {};
+      return { name, isGiven: given !== undefined, joinFailure, openTopics, skippedBatches, losses, sinceLossMs };
+    });
+    return { isLoaded: state !== undefined, failure, peers };
+  }
+
+  #knownNames(): string[] {
+    const stored = this.#record.state?.peers.map(({ name }) => name) ?? [];
+    return [...new Set([...stored, ...this.#given.keys()])];
+  }
+
+  #count(name: string, count: 'skippedBatches' | 'losses'): Promise<unknown> {
+    return this.#record.update((state) =>
+      withMember(state, name, (member) => ({ ...member, [count]: member[count] + 1 })),
+    );
+  }
+
+  #give(name: string, peer: Peer<Data>): GivenPeer<Data> {
+    const given = new GivenPeer(this.context, this.#record, this.senders, name, peer, () => this.#followState());
+    this.#given.set(name, given);
+    this.context.clock.start(() => given.joining.run(peer.startAt ?? 'earliest'));
+    return given;
+  }
+
+  #withdraw(name: string): void {
+    const given = this.#given.get(name);
+    this.#given.delete(name);
+    this.#lastLossAtMs.delete(name);
+    given?.close();
+  }
+
+  #followState(): void {
+    if (this.context.clock.isOver) return;
+    for (const [name, given] of this.#given) {
+      if (given.isRemoved) this.#withdraw(name);
+      else given.followState();
+    }
+    this.onChange?.();
+  }
+}
+
+function checkName(what: string, name: unknown): void {
+  if (typeof name !== 'string' || name === '') refuseArgument(what, name, 'its name');
+}

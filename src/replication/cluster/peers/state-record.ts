@@ -1,0 +1,132 @@
+/** Reads and writes the record of the cluster: one call at a time, in the order of the changes, and until it succeeds. */
+import { messageOf } from '../../../modules/errors.js';
+import { OVERDUE_MS } from '../../../modules/tasks/index.js';
+import type { PeersContext } from './context.js';
+import { asNextWrite, type ClusterState, emptyState, fateOf, formatState, parseState, writerOf } from './state.js';
+
+/** Returns the same state if nothing changes. If it throws, only its own update rejects. */
+export type Change = (state: ClusterState) => ClusterState;
+
+export interface StateListener {
+  /** The state may have changed. */
+  onChange(): void;
+  /** A failover or a restore is proven. `onRolledBack` follows. */
+  onRestored(): void;
+  /** The store has lost a write of the record, and perhaps the writes before it. Returns the state to write instead. */
+  onRolledBack(stored: ClusterState | undefined, known: ClusterState): ClusterState;
+}
+
+interface Update {
+  readonly change: Change;
+  resolve(state: ClusterState): void;
+  reject(error: unknown): void;
+}
+
+export class StateRecord<Data> {
+  readonly #updates: Update[] = [];
+  #known: ClusterState | undefined;
+  #firstWrite: ClusterState | undefined;
+  #isRefused = false;
+  #failure: string | undefined;
+  /** The start of the present read and write. It is undefined between them. */
+  #busySinceMs: number | undefined;
+
+  constructor(
+    private readonly context: PeersContext<Data>,
+    private readonly listener: StateListener,
+  ) {}
+
+  /** The stored state. It is undefined until it is loaded, and while the store has a record that this process must not use. */
+  get state(): ClusterState | undefined {
+    return this.#isRefused ? undefined : this.#known;
+  }
+
+  get failure(): string | undefined {
+    const { nowMs } = this.context.clock;
+    const isOverdue = nowMs - (this.#busySinceMs ?? nowMs) >= OVERDUE_MS;
+    return this.#failure ?? (isOverdue ? 'loadState or saveState does not answer' : undefined);
+  }
+
+  /** Resolves when the change is stored. It applies to a record that is read after this call, so it keeps what another process has written. */
+  update(change: Change): Promise<ClusterState> {
+    return new Promise((resolve, reject) => {
+      this.#updates.push({ change, resolve, reject });
+      if (this.#busySinceMs !== undefined) return;
+      this.#busySinceMs = this.context.clock.nowMs;
+      this.context.clock.start(() => this.#run());
+    });
+  }
+
+  refresh(): Promise<ClusterState> {
+    return this.update((state) => state);
+  }
+
+  async #run(): Promise<void> {
+    // The changes of one synchronous run share a write, so a peer that is added and paused at once gets nothing.
+    await undefined;
+    while (this.#updates.length > 0) {
+      this.#busySinceMs = this.context.clock.nowMs;
+      await this.#apply(this.#updates.splice(0));
+    }
+    this.#busySinceMs = undefined;
+  }
+
+  async #apply(updates: readonly Update[]): Promise<void> {
+    const stored = await this.#insist('loadState', () => this.#load());
+    let state = this.#newerOf(stored);
+    for (const { change, reject } of updates) {
+      try {
+        state = change(state);
+      } catch (error) {
+        reject(error);
+      }
+    }
+    if (state !== stored) {
+      const writer = writerOf(this.#firstWrite) ?? `${state.revision}-${this.context.settings.now()}`;
+      state = asNextWrite(state, stored, writer);
+      const text = formatState(state);
+      await this.#insist('saveState', () => this.context.store.saveState(text));
+      this.#firstWrite ??= state;
+    }
+    this.#known = state;
+    this.#isRefused = false;
+    this.listener.onChange();
+    for (const { resolve } of updates) resolve(state);
+  }
+
+  async #load(): Promise<ClusterState | undefined> {
+    const text = await this.context.store.loadState();
+    try {
+      return parseState(text, this.context.settings.cluster);
+    } catch (error) {
+      this.#isRefused = true;
+      this.listener.onChange();
+      throw error;
+    }
+  }
+
+  #newerOf(stored: ClusterState | undefined): ClusterState {
+    const known = this.#known;
+    if (known === undefined) return stored ?? emptyState(this.context.settings.cluster);
+    const fate = fateOf(known, stored, this.#firstWrite);
+    if (fate === 'kept') return stored ?? known;
+    if (fate === 'undone') {
+      this.context.clock.report('sourceRestored', 'the store has lost a write of saveState, which is repeated', {});
+      this.listener.onRestored();
+    }
+    return this.listener.onRolledBack(stored, known);
+  }
+
+  async #insist<Value>(name: string, work: () => Promise<Value>): Promise<Value> {
+    const value = await this.context.clock.insist(name, async () => {
+      try {
+        return await work();
+      } catch (error) {
+        this.#failure = `${name} has failed: ${messageOf(error)}`;
+        throw error;
+      }
+    });
+    this.#failure = undefined;
+    return value;
+  }
+}

@@ -1,0 +1,74 @@
+/** Answers a `describe`, and creates a missing topic if both clusters allow that. */
+import { hasShape } from '../../../modules/layout/index.js';
+import type { DedupSnapshot } from '../../send-queue/index.js';
+import { describeLayout } from '../../send-queue/internal.js';
+import { createInGeneration } from '../generations/index.js';
+import type { ReceiverOptions } from '../options.js';
+import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
+import type { ClusterStore, TopicFacts, TopicReads, TopicWrites } from '../store.js';
+import { type Described, type DescribeJob, layoutFor, type Refusal } from '../wire/index.js';
+import { refusalOf } from './generations.js';
+
+export interface Description {
+  readonly answer: Described | Refusal;
+  readonly isCreated?: boolean;
+}
+
+/** The usual answer needs no transaction, so that checks take no locks. */
+export async function describeTopic<Data>(
+  store: ClusterStore<Data>,
+  job: DescribeJob,
+  options: ReceiverOptions,
+): Promise<Description> {
+  const topic = store.topic(job.topic);
+  const facts = await readFacts(topic);
+  const refusal = refusalOf(facts, job.generation);
+  if (refusal === undefined) {
+    const { answer, lacksWindow } = await describeExisting(topic, facts, job, options);
+    // A deletion or a pruning between the reads removes windows, which would look like a restore.
+    if (!lacksWindow || isUnchanged(facts, await readFacts(topic))) return { answer };
+  } else if (refusal.type !== 'missing' || job.create === undefined) {
+    return { answer: refusal };
+  }
+  return inTransaction(store, job.topic, (locked) => describeOrCreate(locked, job, options));
+}
+
+function isUnchanged(before: TopicFacts, after: TopicFacts): boolean {
+  return after.exists && after.generation === before.generation && after.layout?.epoch === before.layout?.epoch;
+}
+
+async function describeOrCreate<Data>(
+  topic: TopicWrites<Data>,
+  job: DescribeJob,
+  options: ReceiverOptions,
+): Promise<Description> {
+  const facts = await readFacts(topic);
+  const refusal = refusalOf(facts, job.generation);
+  if (refusal === undefined) return describeExisting(topic, facts, job, options);
+  if (refusal.type !== 'missing' || job.create === undefined || topic.createTopic === undefined) {
+    return { answer: refusal };
+  }
+
+  const created = await createInGeneration(topic, job.generation, layoutFor(job.create, options.now()));
+  const { answer } = await describeExisting(topic, created, job, options);
+  return { answer, isCreated: true };
+}
+
+async function describeExisting<Data>(
+  topic: TopicReads<Data>,
+  facts: TopicFacts,
+  job: DescribeJob,
+  { cluster }: ReceiverOptions,
+): Promise<{ readonly answer: Described; readonly lacksWindow: boolean }> {
+  let lacksWindow = false;
+  async function readWindow(segmentId: number, producer: string): Promise<DedupSnapshot | undefined> {
+    const window = await readRecord(topic, windowKey(segmentId, producer));
+    lacksWindow ||= window === undefined;
+    return window as DedupSnapshot | undefined;
+  }
+  const layout = layoutOf(facts);
+  const segments = await describeLayout({ ...job.request, cluster }, cluster, layout, readWindow, job.isBrief === true);
+  const canConverge = facts.layout !== undefined && hasShape(facts.layout);
+  const isBrief = segments.length < layout.active.length;
+  return { answer: { type: 'described', segments, canConverge, ...(isBrief && { isBrief }) }, lacksWindow };
+}

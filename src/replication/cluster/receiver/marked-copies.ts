@@ -1,0 +1,38 @@
+/** Keeps a store that does not mark its copies from sending each message back and forth for ever. */
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { IsthmusError } from '../../../modules/errors.js';
+import { nextPosition } from '../../send-queue/index.js';
+import { ONE_BATCH } from '../records.js';
+import type { TopicReads, TopicWrites } from '../store.js';
+
+const RECENT_BATCHES = { maxBatches: 100, maxBytes: 2 ** 20 };
+const RECENT_MS = 100;
+
+/** Runs `append`, and throws if its first copy comes back as a batch of a local producer. It never reads a whole segment to find that copy. */
+export async function checkMarked<Data>(
+  topic: TopicWrites<Data>,
+  segmentId: number,
+  nowMs: number,
+  append: () => Promise<unknown>,
+): Promise<void> {
+  const end = await likelyEndOf(topic, segmentId, nowMs);
+  const next = async () => (await topic.read(segmentId, end, ONE_BATCH)).batches[0];
+  const isEnd = (await next()) === undefined;
+  await append();
+  if (isEnd && (await next())?.isCopy === false) {
+    const rule = 'must be true, or the clusters would send it back and forth for ever';
+    throw new IsthmusError('invalidState', `read returns isCopy: false for a batch from append: ${rule}`);
+  }
+}
+
+/** Positions begin with the time, so only a few batches follow a position of the recent past. */
+async function likelyEndOf<Data>(
+  topic: TopicReads<Data>,
+  segmentId: number,
+  nowMs: number,
+): Promise<SourcePosition | undefined> {
+  if (topic.lastPosition !== undefined) return (await topic.lastPosition(segmentId)) ?? undefined;
+  const recent = nextPosition(undefined, Math.max(0, nowMs - RECENT_MS));
+  const { batches } = await topic.read(segmentId, recent, RECENT_BATCHES);
+  return batches.at(-1)?.position ?? recent;
+}

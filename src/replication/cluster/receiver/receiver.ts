@@ -1,0 +1,146 @@
+/** Reads a request, and gives each of its jobs an answer of its own. */
+
+import { checkFunction, checkInteger, checkObject, refuseArgument, show } from '../../../modules/errors.js';
+import type { PeerState } from '../../../modules/merge-rule/internal.js';
+import { type ExchangeResult, parsePeerState } from '../../convergence/index.js';
+import { pageAfter, readGenerations } from '../generations/index.js';
+import type { Receive, ReceiverOptions } from '../options.js';
+import { readFacts } from '../records.js';
+import type { ClusterStore, TopicId } from '../store.js';
+import {
+  type Answer,
+  type ExchangeJob,
+  failed,
+  formatResponse,
+  type ListJob,
+  type LoadedJob,
+  parseRequest,
+  type StoreJob,
+} from '../wire/index.js';
+import { describeTopic } from './describe.js';
+import { EarlyJobs } from './early-jobs.js';
+import { refusalOf } from './generations.js';
+import { Ownership } from './ownership.js';
+import { storeCopies } from './store-copies.js';
+import { TopicTurns } from './topic-turns.js';
+import { WriteCheck } from './write-check.js';
+
+/** The sender learns the time of a slower transaction. */
+const QUICK_MS = 200;
+
+/** Connects a receiver to the replication in its process. */
+export interface ReceiverHooks {
+  /** Called if the topic has the sender's generation. A write must check the generation again in its transaction. */
+  onExchange?(topic: TopicId, state: PeerState, from: string): Promise<ExchangeResult>;
+  onCreated?(topic: TopicId): void;
+  /** Called after new copies have been committed. */
+  onStored?(topic: TopicId): void;
+  /** It must also resolve at the end of the replication. Without it, a job that comes too early is refused at once. */
+  sleep?: (ms: number) => Promise<unknown>;
+}
+
+/**
+ * Returns the function that answers the requests of other clusters, for a process that does not run `replicateCluster`. It stores copies
+ * and creates topics, and works on 8 topics at a time. An exchange of layouts fails there, and its sender retries it.
+ *
+ * The function rejects, and stores nothing, if a request is malformed or is for another cluster (`invalidArgument`), or has more than 4,096
+ * jobs, 1,048,576 batches or 33,554,432 characters in its header (`tooLarge`). A failure of your store goes to the sender in the response.
+ */
+export function createReceiver<Data>(store: ClusterStore<Data>, options: ReceiverOptions): Receive<Data> {
+  return receiverWith(store, options, {});
+}
+
+export function receiverWith<Data>(
+  store: ClusterStore<Data>,
+  options: ReceiverOptions,
+  hooks: ReceiverHooks,
+  turns = new TopicTurns(() => options.now()),
+): Receive<Data> {
+  checkArguments(store, options);
+  const ownership = new Ownership(store, options.cluster);
+  const earlyJobs = hooks.sleep && new EarlyJobs(hooks.sleep);
+  const writeCheck = new WriteCheck(store);
+
+  async function answer({ job, batches }: LoadedJob<Data>, from: string): Promise<Answer> {
+    switch (job.kind) {
+      case 'probe':
+        await ownership.check();
+        await writeCheck.checkStore();
+        return { type: 'alive', delayMs: turns.delayMs };
+      case 'describe':
+        return inTurn(job, from, async (topic) => {
+          const description = await describeTopic(store, job, options);
+          if (description.isCreated) hooks.onCreated?.(topic);
+          return description.answer;
+        });
+      case 'store': {
+        const arrivedMs = options.now();
+        const attempt = () => storeInTurn(job, batches, from, arrivedMs);
+        return earlyJobs?.run(from, job, attempt) ?? attempt();
+      }
+      case 'exchange':
+        return inTurn(job, from, (topic) => exchange(topic, job, from));
+      case 'listGenerations':
+        return listGenerations(job, from);
+      default:
+        return { type: 'unknownKind' };
+    }
+  }
+
+  function storeInTurn(job: StoreJob, batches: readonly Data[], from: string, arrivedMs: number): Promise<Answer> {
+    return inTurn(job, from, async (topic) => {
+      const startMs = options.now();
+      const waitedMs = Math.round(startMs - arrivedMs);
+      const stored = await storeCopies(store, job, batches, from, () => options.now()).catch((cause: unknown) =>
+        writeCheck.explain(topic.name, cause),
+      );
+      if (stored.type !== 'stored') return stored;
+      if (stored.answers.includes('stored')) hooks.onStored?.(topic);
+      const slowMs = Math.round(options.now() - startMs);
+      return { ...stored, ...(waitedMs > 0 && { waitedMs }), ...(slowMs > QUICK_MS && { slowMs }) };
+    });
+  }
+
+  async function inTurn(
+    job: Pick<ExchangeJob, 'topic' | 'generation'>,
+    from: string,
+    work: (topic: TopicId) => Promise<Answer>,
+  ) {
+    if (typeof job.topic !== 'string') refuseArgument('the topic of the job', job.topic, 'its name');
+    const topic = { name: job.topic, generation: checkInteger('the generation of the job', job.generation) };
+    await ownership.known();
+    // On a slow topic, a steady flow of copies from one sender must not keep out those of another.
+    return turns.run(JSON.stringify([from, topic.name]), () => work(topic));
+  }
+
+  async function listGenerations({ after }: ListJob, from: string): Promise<Answer> {
+    if (after !== undefined && typeof after !== 'string') refuseArgument('`after` of the job', after, 'a name');
+    await ownership.known();
+    return turns.run(JSON.stringify([from]), async () => pageAfter(await readGenerations(store), after));
+  }
+
+  async function exchange(topic: TopicId, job: ExchangeJob, from: string): Promise<Answer> {
+    const state = parsePeerState(job.state);
+    if (state.cluster !== from) refuseArgument('state.cluster', state.cluster, `the sender, ${show(from)}`);
+    if (hooks.onExchange === undefined)
+      return failed('the exchange has reached a process that runs no replicateCluster');
+    const refusal = refusalOf(await readFacts(store.topic(topic.name)), topic.generation);
+    return refusal ?? { type: 'exchanged', result: await hooks.onExchange(topic, state, from) };
+  }
+
+  return async (request) => {
+    const jobs = parseRequest(request, options.cluster);
+    turns.findSlowTopics(checkInteger('the result of options.now', options.now()));
+    return formatResponse(await Promise.all(jobs.map((job) => answer(job, request.from).catch(failed))));
+  };
+}
+
+function checkArguments<Data>(store: ClusterStore<Data>, options: ReceiverOptions): void {
+  checkObject('store', store);
+  for (const name of ['topic', 'transaction', 'loadState'] as const) checkFunction(`store.${name}`, store[name]);
+  checkObject('options', options);
+  if (typeof options.cluster !== 'string' || options.cluster === '') {
+    refuseArgument('options.cluster', options.cluster, 'the name of this cluster');
+  }
+  checkFunction('options.now', options.now);
+}

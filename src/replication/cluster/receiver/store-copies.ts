@@ -1,0 +1,77 @@
+/** Stores the copies of one job in one transaction. */
+import { refuseArgument } from '../../../modules/errors.js';
+import type { DedupSnapshot } from '../../send-queue/index.js';
+import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
+import type { ClusterStore, TopicWrites } from '../store.js';
+import { type Refusal, type Stored, type StoreJob, shortened } from '../wire/index.js';
+import { admitRuns, checkedRuns, type LoadedRun, type RunsAdmission } from './admit-runs.js';
+import { refusalOf } from './generations.js';
+import { checkMarked } from './marked-copies.js';
+
+export async function storeCopies<Data>(
+  store: ClusterStore<Data>,
+  job: StoreJob,
+  batches: readonly Data[],
+  origin: string,
+  now: () => number,
+): Promise<Stored | Refusal> {
+  const checked = checkedRuns(job, batches);
+  const { producer } = job.request;
+  const newRunsOf = ({ answers }: RunsAdmission) => checked.runs.filter(({ index }) => answers[index] === 'stored');
+
+  return inTransaction(store, job.topic, async (topic): Promise<Stored | Refusal> => {
+    const facts = await readFacts(topic);
+    const refusal = refusalOf(facts, job.generation);
+    if (refusal !== undefined) return refusal;
+    const layout = layoutOf(facts);
+    const windows = new Map<string, DedupSnapshot | undefined>();
+    for (const element of checked.bySegment) {
+      if (layout.segments.get(element.segmentId)?.state !== 'active') continue;
+      const key = windowKey(element.segmentId, element.producer);
+      windows.set(key, (await readRecord(topic, key)) as DedupSnapshot | undefined);
+    }
+
+    const ofAll = admitRuns(checked, checked.runs.length, layout, windows);
+    const rejection = await findRejection(topic, newRunsOf(ofAll));
+    const admission = rejection === undefined ? ofAll : admitRuns(checked, rejection.runIndex, layout, windows);
+    for (const [segmentId, ofSegment] of batchesBySegment(newRunsOf(admission))) {
+      const isFirstCopy = windows.get(windowKey(segmentId, producer)) === undefined;
+      const append = () => topic.append(segmentId, ofSegment, origin);
+      await (isFirstCopy ? checkMarked(topic, segmentId, now(), append) : append());
+    }
+    for (const [segmentId, window] of admission.windows) {
+      await topic.put(windowKey(segmentId, producer), JSON.stringify(window));
+    }
+    return { type: 'stored', answers: admission.answers, rejected: rejection?.rejected };
+  });
+}
+
+function batchesBySegment<Data>(runs: readonly LoadedRun<Data>[]): Map<number, Data[]> {
+  const bySegment = new Map<number, Data[]>();
+  for (const { segmentId, batches } of runs) {
+    if (batches.length === 0) continue;
+    const ofSegment = bySegment.get(segmentId) ?? [];
+    bySegment.set(segmentId, ofSegment);
+    for (const batch of batches) ofSegment.push(batch);
+  }
+  return bySegment;
+}
+
+/** Asks only about new batches, because a batch that is already stored must be confirmed. */
+async function findRejection<Data>(
+  topic: TopicWrites<Data>,
+  runs: readonly LoadedRun<Data>[],
+): Promise<{ readonly runIndex: number; readonly rejected: Stored['rejected'] } | undefined> {
+  if (topic.reasonToReject === undefined) return undefined;
+  for (const run of runs) {
+    for (const [i, batch] of run.batches.entries()) {
+      const reason = await topic.reasonToReject(batch);
+      if (reason === undefined || reason === null) continue;
+      if (typeof reason !== 'string' || reason === '') {
+        refuseArgument('the result of reasonToReject', reason, 'a reason as text, or undefined');
+      }
+      return { runIndex: run.index, rejected: { index: run.start + i, reason: shortened(reason) } };
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,96 @@
+/** Reads the host's store with checks: the facts of a topic, its layout, and the records that isthmus keeps in it. */
+import { checkInteger, checkObject, IsthmusError, messageOf, refuseArgument, show } from '../../modules/errors.js';
+import { checkSegments, createLayout, type Layout } from '../../modules/layout/index.js';
+import { NO_BYTE_LIMIT } from '../send-queue/internal.js';
+import type { ClusterStore, ReadLimit, TopicFacts, TopicReads, TopicWork } from './store.js';
+
+/** All records of a segment begin with this. */
+export function segmentPrefix(segmentId: number): string {
+  return `segment/${segmentId}/`;
+}
+
+export function windowPrefix(segmentId: number): string {
+  return `${segmentPrefix(segmentId)}window/`;
+}
+
+export function windowKey(segmentId: number, producer: string): string {
+  return `${windowPrefix(segmentId)}${producer}`;
+}
+
+export function progressKey(segmentId: number, peer: string): string {
+  return `${segmentPrefix(segmentId)}progress/${peer}`;
+}
+
+export const ONE_BATCH: ReadLimit = { maxBatches: 1, maxBytes: NO_BYTE_LIMIT };
+
+const NEVER_CREATED: TopicFacts = { exists: false, generation: 0 };
+
+/** A layout never changes, and a host may return the same one for each call. */
+const CHECKED = new WeakSet<Layout>();
+
+/** A name that the store has never had counts as missing in generation 0. Rejects for a wrong value of the host. */
+export async function readFacts(topic: Pick<TopicReads<unknown>, 'facts'>): Promise<TopicFacts> {
+  const facts = await topic.facts();
+  if (facts === undefined || facts === null) return NEVER_CREATED;
+  checkObject('the result of facts', facts);
+  const { exists, generation, layout } = facts;
+  if (typeof exists !== 'boolean') refuseArgument('`exists` in the result of facts', exists, 'true or false');
+  checkInteger('`generation` in the result of facts', generation);
+  if (!exists || layout === undefined || layout === null) return { exists, generation };
+  checkLayout(layout);
+  return { exists, generation, layout };
+}
+
+function checkLayout(layout: Layout): void {
+  if (CHECKED.has(layout)) return;
+  if (typeof layout.segments?.get !== 'function' || !Array.isArray(layout.active)) {
+    refuseArgument('`layout` in the result of facts', layout, 'a Layout, as from createLayout or parseLayout');
+  }
+  checkSegments(layout.segments);
+  CHECKED.add(layout);
+}
+
+/** Nearly all topics have one of the first generations, so they share these layouts. */
+const PLAIN_LAYOUTS: Layout[] = [];
+const SHARED_GENERATIONS = 64;
+
+/** A topic without a stored layout has one segment. Its creation time is the generation, so each generation has its own producer key. */
+export function layoutOf({ layout, generation }: Pick<TopicFacts, 'layout' | 'generation'>): Layout {
+  if (layout !== undefined) return layout;
+  const plain = PLAIN_LAYOUTS[generation] ?? createLayout({ buckets: 1, nowMs: generation });
+  if (generation < SHARED_GENERATIONS) PLAIN_LAYOUTS[generation] = plain;
+  return plain;
+}
+
+/** Returns the JSON object under a key, or undefined if there is none. Rejects for any other value. */
+export async function readRecord(topic: Pick<TopicReads<unknown>, 'get'>, key: string): Promise<object | undefined> {
+  const text = await topic.get(key);
+  if (text === undefined || text === null) return undefined;
+  if (typeof text !== 'string') refuseArgument(`the result of get(${show(key)})`, text, 'the text that put has stored');
+  try {
+    const record: unknown = JSON.parse(text);
+    checkObject('its value', record);
+    return record as object;
+  } catch (cause) {
+    throw new IsthmusError('invalidState', `the record ${show(key)} is damaged: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Returns the result of the last run of `work`. Rejects if the host resolves although that run has thrown or has not ended. */
+export async function inTransaction<Data, Result>(
+  store: Pick<ClusterStore<Data>, 'transaction'>,
+  name: string,
+  work: TopicWork<Data, Result>,
+): Promise<Result> {
+  let lastRun: { outcome?: { readonly result: Result } } = {};
+  await store.transaction(name, async (topic) => {
+    const run: typeof lastRun = {};
+    lastRun = run;
+    const result = await work(topic);
+    run.outcome = { result };
+    return result;
+  });
+  if (lastRun.outcome !== undefined) return lastRun.outcome.result;
+  const rule = 'must await its work, and reject if the work throws';
+  throw new IsthmusError('invalidOperation', `transaction(${show(name)}) has resolved without a result: ${rule}`);
+}

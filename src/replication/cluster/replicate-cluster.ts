@@ -1,0 +1,101 @@
+/** Connects the parts of a replication: its clock, its topics, its peers, its layouts and its receiver. */
+import type { MessageHashes } from '../send-queue/index.js';
+import { ClusterClock } from './clock.js';
+import { batchFormatOf } from './format.js';
+import { Learner } from './generations/index.js';
+import { clusterStatus } from './health/index.js';
+import { Layouts } from './layouts/index.js';
+import type { Peer, ReplicateClusterOptions } from './options.js';
+import { Peers } from './peers/index.js';
+import { type ReceiverHooks, receiverWith, TopicTurns } from './receiver/index.js';
+import type { ClusterReplication } from './replication.js';
+import { checkStore, settingsOf } from './settings.js';
+import type { ClusterStore } from './store.js';
+import { Topics } from './topics/index.js';
+
+/**
+ * Copies all topics of a cluster to its peers until the signal aborts: each message once, and each key in order. It follows topics
+ * that are created and deleted, lets the layouts converge, retries failed calls, and heals a restore or a failover of any cluster.
+ * Run it in one process of the cluster. Throws `invalidArgument` for an invalid store, peer or option.
+ *
+ * @example
+ * ```ts
+ * function replicate(store: ClusterStore<string>, send: Receive<string>) {
+ *   const wait = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+ *   const format = { sizeOf: (batch: string) => batch.length };
+ *   return replicateCluster(store, { west: { send } }, { cluster: 'east', format, wait, now: Date.now, onError: console.error });
+ * }
+ * ```
+ */
+export function replicateCluster<Data, Message extends MessageHashes>(
+  store: ClusterStore<Data>,
+  peers: Readonly<Record<string, Peer<Data>>>,
+  options: ReplicateClusterOptions<Data, Message>,
+): ClusterReplication<Data> {
+  checkStore(store);
+  const settings = settingsOf(options);
+  const { cluster, now, caps } = settings;
+  const clock = new ClusterClock(options);
+  const incoming = new TopicTurns(now);
+  const layouts: Layouts = new Layouts({
+    store,
+    cluster,
+    now,
+    caps,
+    clock,
+    exchange: (peer, topic, state) => topics.peers.get(peer)?.link.exchange(topic, state),
+    isDrained: (topic, segment) => topics.isDrained(topic, segment),
+    onChanged: (name) => topics.wake(name),
+  });
+  const topics: Topics<Data, Message> = new Topics({
+    clock,
+    store,
+    settings,
+    format: batchFormatOf(options.format),
+    budget: options.budget,
+    hooks: {
+      hasAllPeers: () => members.mayDelete(),
+      receiverDelayMs: () => incoming.delayMs,
+      onLoss: (peer) => members.countLoss(peer),
+      onTopic: (topic, layout) => layouts.onTopic(topic, layout),
+      onGone: (topic) => layouts.onGone(topic),
+      onDescribed: (topic, layout, peer, described) => layouts.onDescribed(topic, layout, peer, described),
+    },
+  });
+  const members: Peers<Data> = new Peers({ store, settings, clock }, topics, () => {
+    const names = members.names();
+    if (names !== undefined) layouts.setPeers(names);
+  });
+  const hooks: ReceiverHooks = {
+    onExchange: (topic, state, from) => layouts.onExchange(topic, state, from),
+    onCreated: ({ name }) => topics.wake(name),
+    onStored: (topic) => topics.takeCopies(topic),
+    sleep: (ms) => clock.untilEnd(clock.sleep(ms)).catch(() => undefined),
+  };
+  members.start(peers);
+  topics.start();
+  new Learner(store, clock, topics.peers).start();
+  clock.keepTime();
+
+  return {
+    done: clock.done,
+    receive: receiverWith(store, settings, hooks, incoming),
+    wake: (topic, segmentId) => topics.wake(topic, segmentId),
+    addPeer: (name, peer) => members.add(name, peer),
+    removePeer: (name) => members.remove(name),
+    pause: (peer, topic) => members.setPaused(peer, topic, true),
+    resume: (peer, topic) => members.setPaused(peer, topic, false),
+    skip: (batch) => members.skip(batch),
+    untilCopied: (write, waitOptions) => topics.untilCopied(write, waitOptions),
+    untilAllCopied: (waitOptions) => topics.untilAllCopied(waitOptions),
+    deletableUpTo: (topic, segmentId) => topics.deletableUpTo(topic, segmentId),
+    pruneSegments: (topic, isConsumed) => layouts.pruneSegments(topic, isConsumed),
+    changeLayout: (topic, operation) => layouts.changeLayout(topic, operation),
+    status: () =>
+      clusterStatus({ cluster, clock, peers: members, topics, convergenceOf: (peer) => layouts.countsOf(peer) }),
+    topicStatus(name) {
+      const status = topics.topicStatus(name);
+      return status && { ...status, convergence: layouts.convergenceOf(name) };
+    },
+  };
+}

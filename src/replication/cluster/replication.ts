@@ -1,0 +1,70 @@
+/** What a host can do with a running `replicateCluster`. */
+
+import type { SourcePosition } from '../../modules/dedup-keys/index.js';
+import type { Segment } from '../../modules/layout/index.js';
+import type { ManualOperation } from '../convergence/index.js';
+import type { Peer, Receive } from './options.js';
+import type { BlockedBatch, ClusterStatus, TopicStatus } from './status.js';
+import type { TopicId } from './store.js';
+
+/** A batch that a producer has written. */
+export interface Write {
+  readonly topic: TopicId;
+  /** Default 0. */
+  readonly segmentId?: number | undefined;
+  readonly position: SourcePosition;
+}
+
+/** The options of `untilCopied`. */
+export interface WaitOptions {
+  /** Default: all peers. */
+  readonly peer?: string | undefined;
+  /** An `AbortSignal`. When it aborts, the promise rejects. */
+  readonly signal?: { readonly aborted: boolean } | undefined;
+}
+
+/** The options of `untilAllCopied`. */
+export interface WaitForAllOptions extends WaitOptions {
+  /** Default: all topics. */
+  readonly topic?: string | undefined;
+}
+
+/** Says whether the consumers of a topic have finished a sealed segment. */
+export type IsConsumed = (segment: Segment) => boolean | Promise<boolean>;
+
+/** A running `replicateCluster`. */
+export interface ClusterReplication<Data> {
+  /** Resolves after the signal has aborted, and rejects if `onError` or `wait` has thrown. */
+  readonly done: Promise<void>;
+  /** Give each request of another cluster to this function. */
+  readonly receive: Receive<Data>;
+
+  /** Call it after you have written to, created or deleted a topic. Without it, polling finds the change, but later if there are many topics. */
+  wake(topic: string, segmentId?: number): void;
+
+  /** Resolves when the peer is stored as a member, and its starting point is fixed. */
+  addPeer(name: string, peer: Peer<Data>): Promise<void>;
+  /** Stops sending to a peer for good, so that it holds back no deletion. */
+  removePeer(name: string): Promise<void>;
+  /** Stops sending all topics, or one topic, to a peer. The pause lasts through restarts. */
+  pause(peer: string, topic?: string): Promise<void>;
+  resume(peer: string, topic?: string): Promise<void>;
+  /** Gives up a batch of `status().peers[].blocked` for that peer. */
+  skip(batch: BlockedBatch): Promise<void>;
+
+  /** Resolves when the peers have stored this write. Rejects if the write was skipped or lost, and can reject once it is deleted. */
+  untilCopied(write: Write, options?: WaitOptions): Promise<void>;
+  /** Resolves when the peers have stored all writes that were committed before this call, and a later check has found their copies. */
+  untilAllCopied(options?: WaitForAllOptions): Promise<void>;
+
+  /** No peer needs the batches of the segment up to this position. It is undefined if no batch may be deleted. `segmentId` is 0 by default. */
+  deletableUpTo(topic: TopicId, segmentId?: number): SourcePosition | undefined;
+  /** Removes the sealed segments that no peer needs and that are consumed, and returns their ids. */
+  pruneSegments(topic: string, isConsumed: IsConsumed): Promise<readonly number[]>;
+  /** Splits or merges segments, or changes their buckets. The other clusters follow. Rejects with `invalidOperation` if that is not possible. */
+  changeLayout(topic: string, operation: ManualOperation): Promise<void>;
+
+  status(): ClusterStatus;
+  /** Returns undefined for a topic that the replication does not know. */
+  topicStatus(topic: string): TopicStatus | undefined;
+}

@@ -1,0 +1,105 @@
+/** The store of a broker, as `replicateCluster` and its receiver use it. `Data` is a batch in the format of the host. */
+import type { SourcePosition } from '../../modules/dedup-keys/index.js';
+import type { Layout } from '../../modules/layout/index.js';
+import type { StoredBatch } from '../send-queue/index.js';
+
+/** A topic is its name and its generation. */
+export interface TopicId {
+  readonly name: string;
+  /** How often a topic of this name has been deleted. Copies flow only between topics of the same generation. */
+  readonly generation: number;
+}
+
+/** What the store knows of a name. The generation outlasts the topic, and `deleteTopic` raises it. */
+export interface TopicFacts {
+  /** False for a name whose topic was deleted. */
+  readonly exists: boolean;
+  readonly generation: number;
+  /** The stored layout. Leave it out if the topic never splits. The topic then has the one segment 0. */
+  readonly layout?: Layout | undefined;
+}
+
+/** The limits of one read. */
+export interface ReadLimit {
+  readonly maxBatches: number;
+  /** A store may stop before the batch that exceeds this size, unless that is the first batch. */
+  readonly maxBytes: number;
+}
+
+/** The result of a read. */
+export interface SegmentRead<Data> {
+  /** The next committed batches in their order, and none only if there are none. */
+  readonly batches: readonly StoredBatch<Data>[];
+  /** The highest position among the deleted batches that are no copies, as of the same moment as the batches. Undefined if there is none. */
+  readonly deletedUpTo: SourcePosition | undefined;
+}
+
+/** The batches of a segment after a position, without the copies from other clusters. */
+export interface SegmentBacklog {
+  readonly batches: number;
+  readonly bytes: number;
+  /** The time of the oldest of these writes. */
+  readonly oldestAtMs: number | undefined;
+}
+
+/** The reads of one topic. Read from the primary of your store, and give each call a timeout. */
+export interface TopicReads<Data> {
+  /** Returns undefined or null if the store has never had a topic of this name. */
+  facts(): Promise<TopicFacts | null | undefined>;
+  /** `after` is undefined for the start of the segment. It need not be the position of a batch, so compare whole positions. */
+  read(segmentId: number, after: SourcePosition | undefined, limit: ReadLimit): Promise<SegmentRead<Data>>;
+  /** Returns the text that `put` has stored under this key, or undefined or null. */
+  get(key: string): Promise<string | null | undefined>;
+  /** The position of the last batch, even if that batch is deleted. Without this function, a start at the latest message reads the segment. */
+  lastPosition?(segmentId: number): Promise<SourcePosition | undefined>;
+  /** Adds the count, the bytes and the true age of a backlog to the status. */
+  backlog?(segmentId: number, after: SourcePosition | undefined): Promise<SegmentBacklog>;
+}
+
+/** One topic within a transaction. Each read sees the writes of that transaction. */
+export interface TopicWrites<Data> extends TopicReads<Data> {
+  /** Stores a record of isthmus beside the batches, such as a dedup window. Delete these records with their topic. */
+  put(key: string, text: string): Promise<unknown>;
+  remove(key: string): Promise<unknown>;
+  /** The keys of the records that begin with `prefix`, in any order. */
+  keys(prefix: string): Promise<readonly string[]>;
+  /** Appends batches from the cluster `origin` in this order. `read` must return them with `isCopy: true`. */
+  append(segmentId: number, batches: readonly Data[], origin: string): Promise<unknown>;
+  /** Returns why the topic cannot take a batch, or undefined. A rejected batch blocks its source segment until it is accepted or skipped. */
+  reasonToReject?(batch: Data): string | undefined | Promise<string | undefined>;
+  /** Creates the topic that another cluster has. Without this function, the copies wait until you create the topic. */
+  createTopic?(generation: number, layout: Layout | undefined): Promise<unknown>;
+  /** Deletes the topic with its batches and its records. Do not call it yourself: `deleteTopic(store, name)` calls it, and raises the generation. */
+  deleteTopic?(): Promise<unknown>;
+  /** Stores the generation that `facts` returns for this name, whether or not its topic exists, and changes nothing else. */
+  saveGeneration?(generation: number): Promise<unknown>;
+  /**
+   * Replaces the layout, and creates its new segments. A sealed segment must take no more writes. Without this function, the layouts of
+   * the clusters do not converge.
+   */
+  saveLayout?(layout: Layout): Promise<unknown>;
+  /** Deletes the batches of a segment that `pruneSegments` removes from the layout. */
+  deleteSegment?(segmentId: number): Promise<unknown>;
+}
+
+/** The work of one transaction. */
+export type TopicWork<Data, Result> = (topic: TopicWrites<Data>) => Promise<Result>;
+
+/** All topics of this cluster. A call that fails is retried. */
+export interface ClusterStore<Data> {
+  /** The names of the topics that are to be replicated. */
+  listTopics(): Promise<readonly string[]>;
+  /** Each name whose generation is above 0, whether or not its topic exists. New clusters learn these. A store that deletes topics needs it. */
+  listGenerations?(): Promise<readonly TopicId[]>;
+  /** Returns at once, also for a topic that does not exist. */
+  topic(name: string): TopicReads<Data>;
+  /**
+   * Runs `work` as if nothing else wrote to, created or deleted this topic meanwhile. It stores all writes of `work`, or none if `work`
+   * throws, and resolves when they are durable. It may run `work` again after a conflict.
+   */
+  transaction<Result>(name: string, work: TopicWork<Data, Result>): Promise<Result>;
+  /** Returns the text that `saveState` has stored, or undefined or null. */
+  loadState(): Promise<string | null | undefined>;
+  /** Stores one small record for the whole cluster, with its peers and their pauses. */
+  saveState(text: string): Promise<unknown>;
+}

@@ -1,0 +1,183 @@
+/** The topics of this cluster: those that `listTopics` names, each in its present generation. */
+import { checkList, refuseArgument } from '../../../modules/errors.js';
+import { TICK_MS } from '../../../modules/tasks/index.js';
+import type { MessageHashes } from '../../send-queue/index.js';
+import { SharedCall } from '../../send-queue/internal.js';
+import { readFacts } from '../records.js';
+import type { TopicFacts } from '../store.js';
+import type { Context } from './context.js';
+import { Topic, type TopicOwner } from './topic.js';
+
+const LIST_EVERY_MS = 1_000;
+/** A list costs as much as its names, so a long list is read less often. */
+const MS_PER_NAME = { regular: 1, afterWake: 0.1 };
+const LIST_PATIENCE_MS = 5_000;
+
+export interface CatalogEvents<Data, Message extends MessageHashes> {
+  /** The facts of this name should be read. */
+  onListed(name: string): void;
+  /** `isOld` is true if the topic was there at the start, so that its writes can have any age. */
+  onAdded(topic: Topic<Data, Message>, isOld: boolean): void;
+}
+
+interface Listing {
+  readonly names: ReadonlySet<string>;
+  /** The names that have got a new generation during the call. The list can be from between the deletion and the creation. */
+  readonly renewed: ReadonlySet<string>;
+}
+
+export class Catalog<Data, Message extends MessageHashes> implements TopicOwner<Data, Message> {
+  /** Each name has a topic, or is unread. */
+  readonly names = new Set<string>();
+  readonly #topics = new Map<string, Topic<Data, Message>>();
+  /** The unread names of the first list. */
+  readonly #old = new Set<string>();
+  readonly #list: SharedCall<Listing>;
+  #renewed = new Set<string>();
+  /** A new set for each of the same long lists would be most of the garbage at rest. */
+  #last: { readonly list: readonly string[]; readonly names: ReadonlySet<string> } = { list: [], names: new Set() };
+  #hasListed = false;
+  #listedAtMs = Number.NEGATIVE_INFINITY;
+  #isListWanted = false;
+
+  constructor(
+    private readonly context: Context<Data, Message>,
+    private readonly events: CatalogEvents<Data, Message>,
+  ) {
+    const run = context.clock.newRun({}, (report) => context.clock.pass(report));
+    context.clock.start(() => run.done);
+    this.#list = new SharedCall(run, {
+      name: 'listTopics',
+      patienceMs: LIST_PATIENCE_MS,
+      work: () => this.#readList(),
+      onValue: (listing) => this.#takeList(listing),
+    });
+  }
+
+  get topics(): Iterable<Topic<Data, Message>> {
+    return this.#topics.values();
+  }
+
+  get hasListed(): boolean {
+    return this.#hasListed;
+  }
+
+  /** The listed names whose facts are unknown. */
+  get unread(): { readonly count: number; readonly hasOld: boolean } {
+    return { count: this.names.size - this.#topics.size, hasOld: !this.#hasListed || this.#old.size > 0 };
+  }
+
+  get failure(): string | undefined {
+    return this.#list.failure;
+  }
+
+  get(name: string): Topic<Data, Message> | undefined {
+    return this.#topics.get(name);
+  }
+
+  tick(): void {
+    this.#list.poll();
+    this.#listIfDue();
+  }
+
+  /**
+   * Only the list says whether a topic is to be replicated, so an unknown name needs a new list. It is read after the running code.
+   * Otherwise it would have only the first topic of a burst, and the others would wait for the pause between two lists.
+   */
+  listSoon(): void {
+    if (this.#isListWanted) return;
+    this.#isListWanted = true;
+    this.context.clock.start(async () => {
+      await undefined;
+      this.#listIfDue();
+    });
+  }
+
+  /** Resolves after a list that is read from now on. */
+  listNow(): Promise<void> {
+    return this.#list.fresh();
+  }
+
+  /** Reads the facts of a listed name, and returns its topic afterwards. Rejects if the store fails. */
+  async refresh(name: string): Promise<Topic<Data, Message> | undefined> {
+    for (;;) {
+      const known = this.#topics.get(name);
+      if (!this.names.has(name)) return undefined;
+      const facts = await readFacts(this.context.store.topic(name));
+      // Another read has found a change, and this read can be the older one.
+      if (this.#topics.get(name) !== known) continue;
+      if (known !== undefined) this.takeFacts(known, facts);
+      else if (this.names.has(name)) this.#replace(name, facts);
+      return this.#topics.get(name);
+    }
+  }
+
+  takeFacts(topic: Topic<Data, Message>, facts: TopicFacts): void {
+    const { exists, generation, layout } = facts;
+    if (!exists || generation !== topic.id.generation) {
+      this.#renewed.add(topic.id.name);
+      this.#replace(topic.id.name, facts);
+      return;
+    }
+    const isChanged = layout?.epoch !== topic.layout?.epoch || layout?.segments.size !== topic.layout?.segments.size;
+    topic.layout = layout;
+    if (!isChanged) return;
+    for (const pair of topic.pairs) pair.takeLayout();
+    this.context.hooks.onTopic(topic.id, layout);
+  }
+
+  #listIfDue(): void {
+    const { nowMs } = this.context.clock;
+    const pauseMs = this.#isListWanted
+      ? Math.max(TICK_MS, this.names.size * MS_PER_NAME.afterWake)
+      : Math.max(LIST_EVERY_MS, this.names.size * MS_PER_NAME.regular);
+    if (nowMs - this.#listedAtMs < pauseMs) return;
+    this.#listedAtMs = nowMs;
+    this.#isListWanted = false;
+    this.#list.refresh();
+  }
+
+  async #readList(): Promise<Listing> {
+    const renewed = new Set<string>();
+    this.#renewed = renewed;
+    const names = await this.context.store.listTopics();
+    checkList('its result', names);
+    const { list } = this.#last;
+    if (names.length !== list.length || list.some((name, i) => name !== names[i])) {
+      for (const name of names) if (typeof name !== 'string') refuseArgument('a name in its result', name, 'a text');
+      this.#last = { list: [...names], names: new Set(names) };
+    }
+    return { names: this.#last.names, renewed };
+  }
+
+  #takeList({ names, renewed }: Listing): void {
+    for (const name of this.names) if (!names.has(name) && !renewed.has(name)) this.#replace(name, undefined);
+    for (const name of names) {
+      if (this.names.has(name)) continue;
+      this.names.add(name);
+      if (!this.#hasListed) this.#old.add(name);
+      this.events.onListed(name);
+    }
+    this.#hasListed = true;
+  }
+
+  #replace(name: string, facts: TopicFacts | undefined): void {
+    const { hooks } = this.context;
+    const isOld = this.#old.delete(name);
+    const before = this.#topics.get(name);
+    if (before !== undefined) {
+      this.#topics.delete(name);
+      before.isGone = true;
+      for (const pair of before.pairs) pair.close();
+      hooks.onGone(before.id);
+    }
+    if (!facts?.exists) {
+      this.names.delete(name);
+      return;
+    }
+    const topic = new Topic(Object.freeze({ name, generation: facts.generation }), facts.layout, this);
+    this.#topics.set(name, topic);
+    this.events.onAdded(topic, isOld);
+    hooks.onTopic(topic.id, topic.layout);
+  }
+}

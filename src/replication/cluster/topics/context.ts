@@ -1,0 +1,35 @@
+/** What all topics and peers of a replication share. */
+import type { BatchFormat, Layout, RebatchBudget } from '../../send-queue/index.js';
+import type { ClusterClock } from '../clock.js';
+import type { ClusterSettings } from '../settings.js';
+import type { ClusterStore, TopicId } from '../store.js';
+import type { Described } from '../wire/index.js';
+import type { Slots } from './slots.js';
+
+/** Connects the topics to the members and to the layouts. Each function must be quick. */
+export interface TopicHooks {
+  /** False while the members are unknown, and while a member has not joined. Nothing is deletable or copied to all peers then. */
+  hasAllPeers(): boolean;
+  /** How far the receiver of this process is behind with the jobs of its peers. */
+  receiverDelayMs(): number;
+  onLoss(peer: string): void;
+  /** A topic is new, or a read has shown another layout. Reads can overtake each other. */
+  onTopic(topic: TopicId, layout: Layout | undefined): void;
+  onGone(topic: TopicId): void;
+  onDescribed(topic: TopicId, layout: Layout | undefined, peer: string, described: Described): void;
+}
+
+export interface Context<Data, Message> {
+  readonly clock: ClusterClock;
+  readonly store: ClusterStore<Data>;
+  readonly settings: ClusterSettings;
+  readonly format: BatchFormat<Data, Message>;
+  readonly budget: RebatchBudget | undefined;
+  readonly hooks: TopicHooks;
+  /** For the calls of the store that many topics make at once. */
+  readonly slots: Slots;
+  /** True while the store cannot keep up with the copies in either direction. Work that can wait must then leave it to them. */
+  isStoreBusy(): boolean;
+  /** A loop has found that the store of this cluster was restored. */
+  onSourceRestored(): void;
+}

@@ -1,0 +1,77 @@
+/**
+ * The unconfirmed writes of one topic for one peer, by the time at which they were known. A loop that has caught up confirms them all.
+ * Under steady writes it never catches up. The ends of the segments then show which positions include the writes up to a certain time.
+ */
+import type { SourcePosition } from '../../../modules/entry/index.js';
+
+/** No earlier write of a segment comes after this position, or after this seal. A failover can undo a seal, which a later one then replaces. */
+export type End = { readonly segmentId: number } & (
+  | { readonly upTo: SourcePosition | undefined }
+  | { readonly sealedAtMs: number | undefined }
+);
+
+/** One for each segment. */
+export type Ends = readonly End[];
+
+/** A loop that keeps up usually catches up within this time, which saves the calls for the ends. */
+const FIRST_ENDS_MS = 300;
+/** A long lag needs less precision, which keeps the list of spans short. */
+const SPANS_PER_LAG = 8;
+
+/** The writes that have become known from one time on. */
+export interface Span {
+  readonly sinceMs: number;
+  /** A span takes writes until its ends are being read. If that read fails, a later span confirms these writes. */
+  ends: Ends | 'open' | 'unknown';
+  isConfirmed: boolean;
+}
+
+export class Lag {
+  /** The oldest first. */
+  readonly #spans: Span[] = [];
+  #isReadingEnds = false;
+
+  /** Undefined if all writes are confirmed. */
+  get sinceMs(): number | undefined {
+    return this.#spans[0]?.sinceMs;
+  }
+
+  takeWrite(nowMs: number): Span {
+    const last = this.#spans.at(-1);
+    if (last?.ends === 'open') return last;
+    const span: Span = { sinceMs: nowMs, ends: 'open', isConfirmed: false };
+    this.#spans.push(span);
+    return span;
+  }
+
+  /** Returns the span whose ends should be read now. Give the result to `takeEnds`. */
+  closeSpan(nowMs: number, loopSinceMs: number): Span | undefined {
+    const last = this.#spans.at(-1);
+    const lagMs = nowMs - (this.sinceMs ?? nowMs);
+    if (last?.ends !== 'open' || this.#isReadingEnds) return undefined;
+    if (nowMs - loopSinceMs < FIRST_ENDS_MS) return undefined;
+    if (nowMs - last.sinceMs < Math.max(FIRST_ENDS_MS, lagMs / SPANS_PER_LAG)) return undefined;
+    last.ends = 'unknown';
+    this.#isReadingEnds = true;
+    return last;
+  }
+
+  takeEnds(span: Span, ends: Ends | undefined, nowMs: number): void {
+    this.#isReadingEnds = false;
+    if (ends !== undefined) span.ends = ends;
+    else if (!span.isConfirmed) this.takeWrite(nowMs);
+  }
+
+  /** Confirms the last span whose ends the peer has, and all earlier spans. */
+  confirm(hasReached: (ends: Ends) => boolean): void {
+    this.#confirmFirst(this.#spans.findLastIndex(({ ends }) => typeof ends === 'object' && hasReached(ends)) + 1);
+  }
+
+  confirmAll(): void {
+    this.#confirmFirst(this.#spans.length);
+  }
+
+  #confirmFirst(count: number): void {
+    for (const span of this.#spans.splice(0, count)) span.isConfirmed = true;
+  }
+}

@@ -1,0 +1,84 @@
+/** Small reads of a topic that need no loop. */
+import { isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
+import { checkList, checkObject } from '../../../modules/errors.js';
+import { TICK_MS } from '../../../modules/tasks/index.js';
+import { nextPosition, type StoredBatch } from '../../send-queue/index.js';
+import { ownPosition, somewhereBefore } from '../../send-queue/internal.js';
+import { layoutOf, ONE_BATCH, readFacts } from '../records.js';
+import type { TopicId, TopicReads } from '../store.js';
+import type { End, Ends } from './lag.js';
+
+/** What follows a position of a segment. */
+export interface Next {
+  readonly batches: readonly Pick<StoredBatch<unknown>, 'position' | 'isCopy'>[];
+  readonly deletedUpTo: SourcePosition | undefined;
+}
+
+export async function readNext<Data>(
+  topic: TopicReads<Data>,
+  segmentId: number,
+  after: SourcePosition | undefined,
+  limit = ONE_BATCH,
+): Promise<Next> {
+  const result = await topic.read(segmentId, after, { ...limit });
+  checkObject('the result of read', result);
+  checkList('`batches` in the result of read', result.batches);
+  const batches = result.batches.map(({ position, isCopy }) => ({ position: ownPosition(position), isCopy }));
+  return { batches, deletedUpTo: optionalPosition(result.deletedUpTo) };
+}
+
+/** True if the segment has never had a batch after that position. */
+function isEnd({ batches, deletedUpTo }: Next, after: SourcePosition | undefined): boolean {
+  return batches.length === 0 && !isAfter(deletedUpTo, after);
+}
+
+export async function hasBatch<Data>(
+  topic: TopicReads<Data>,
+  segmentId: number,
+  position: SourcePosition,
+): Promise<boolean> {
+  for (let after = somewhereBefore(position); ;) {
+    const [batch] = (await readNext(topic, segmentId, after)).batches;
+    if (batch === undefined) return false;
+    if (!isAfter(position, batch.position) || !isAfter(batch.position, after))
+      return isSameEntry(batch.position, position);
+    after = batch.position;
+  }
+}
+
+/** Returns undefined if the topic is gone, or if an end cannot be found. */
+export async function readEnds<Data>(
+  topic: TopicReads<Data>,
+  { generation }: TopicId,
+  known: { cursorOf(segmentId: number): SourcePosition | undefined; now(): number },
+): Promise<Ends | undefined> {
+  const facts = await readFacts(topic);
+  if (!facts.exists || facts.generation !== generation) return undefined;
+  const ends: End[] = [];
+  for (const { segmentId, state, sealedAtMs } of layoutOf(facts).segments.values()) {
+    if (state === 'sealed') ends.push({ segmentId, sealedAtMs });
+    else if (topic.lastPosition !== undefined)
+      ends.push({ segmentId, upTo: optionalPosition(await topic.lastPosition(segmentId)) });
+    else {
+      // Positions begin with the time, so one of the near future is likely to be an end. The read is the proof.
+      const guesses = [known.cursorOf(segmentId), nextPosition(undefined, known.now() + TICK_MS)];
+      const found = await firstEnd(topic, segmentId, guesses);
+      if (found === undefined) return undefined;
+      ends.push(found);
+    }
+  }
+  return ends;
+}
+
+async function firstEnd<Data>(
+  topic: TopicReads<Data>,
+  segmentId: number,
+  guesses: readonly (SourcePosition | undefined)[],
+): Promise<End | undefined> {
+  for (const upTo of guesses) if (isEnd(await readNext(topic, segmentId, upTo), upTo)) return { segmentId, upTo };
+  return undefined;
+}
+
+function optionalPosition(position: SourcePosition | null | undefined): SourcePosition | undefined {
+  return position === undefined || position === null ? undefined : ownPosition(position);
+}

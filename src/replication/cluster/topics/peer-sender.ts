@@ -1,0 +1,164 @@
+/** Sends all topics to one peer. */
+import type { MessageHashes } from '../../send-queue/index.js';
+import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT, ReadHabit } from '../../send-queue/internal.js';
+import { Link } from '../link/index.js';
+import type { Peer } from '../options.js';
+import { Backlogs } from './backlogs.js';
+import type { Catalog } from './catalog.js';
+import { Checker } from './checker.js';
+import type { Context } from './context.js';
+import { Pair } from './pair.js';
+import type { PeerSide } from './sides.js';
+import { type SenderStatus, Tally } from './tally.js';
+import { TimedBudget } from './timed-budget.js';
+import type { Topic } from './topic.js';
+import { Turns } from './turns.js';
+
+/** A busy loop finds a restore with its next copy. Its checks make its batches deletable. */
+const CHECK_EVERY_MS = 10_000;
+
+/** What the members control of a sender. */
+export type SenderControls = Pick<PeerSender<unknown, MessageHashes>, 'setPaused' | 'setTopicPaused'>;
+
+export interface GuardedPeer<Data> extends Peer<Data> {
+  /** The clock's time since which the peer has waited for this sender, for example because the store was down at the start. */
+  readonly waitsSinceMs?: number;
+  /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
+  readonly confirmStart?: (topic: string, hasProgress: boolean) => Promise<void>;
+}
+
+export class PeerSender<Data, Message extends MessageHashes> {
+  readonly link: Link<Data>;
+  readonly confirmStart: GuardedPeer<Data>['confirmStart'];
+  readonly waitsSinceMs: number;
+  readonly pairs = new Set<Pair<Data, Message>>();
+  readonly tally = new Tally(this.pairs);
+  readonly turns: Turns<Data, Message>;
+  readonly checker: Checker<Data, Message>;
+  readonly backlogs: Backlogs<Data, Message>;
+  /** What its loops share. */
+  readonly loopParts: PeerSide<Data, Message>['loopParts'];
+  readonly #budget: TimedBudget | undefined;
+  readonly #pausedTopics = new Set<string>();
+  #starts = 0;
+
+  /** Each peer has an equal part of the memory, so that a slow peer cannot take that of the others. */
+  constructor(
+    readonly context: Context<Data, Message>,
+    readonly name: string,
+    peer: GuardedPeer<Data>,
+    private readonly cluster: { readonly catalog: Catalog<Data, Message>; peerCount(): number },
+  ) {
+    const { clock, settings, budget } = context;
+    this.confirmStart = peer.confirmStart;
+    this.waitsSinceMs = peer.waitsSinceMs ?? clock.nowMs;
+    this.link = new Link({
+      from: settings.cluster,
+      to: name,
+      send: (request) => peer.send(request),
+      maxRequestBytes: settings.maxRequestBytes,
+      maxBytesPerSecond: peer.maxBytesPerSecond,
+      clock,
+      now: settings.now,
+      onState: () => this.#followLink(),
+      onUnreachable: (cause) => clock.report('unreachable', 'the peer cannot be reached', { peer: name, cause }),
+    });
+    this.turns = new Turns(context, () => this.isRunning);
+    this.checker = new Checker(this);
+    this.backlogs = new Backlogs(context, this.tally.lagging);
+    this.#budget = budget && new TimedBudget(budget, clock);
+    this.loopParts = {
+      settings: {
+        ...settings,
+        destinationCluster: name,
+        maxRequestsInFlight: REQUESTS_IN_FLIGHT,
+        checkEveryMs: CHECK_EVERY_MS,
+      },
+      budget: this.#budget,
+      memory: new MemoryPool(() => settings.maxBytesInFlight / cluster.peerCount()),
+      overtaking: new Overtaking(),
+      readHabit: new ReadHabit(),
+      counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },
+    };
+  }
+
+  /** Otherwise, no loop is open, and nothing is read for this peer. */
+  get isRunning(): boolean {
+    return this.link.state === 'connected' && !this.link.isPaused && !this.context.clock.isOver;
+  }
+
+  get starts(): number {
+    return this.#starts;
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused) this.link.pause();
+    else this.link.resume();
+    this.#followLink();
+  }
+
+  isTopicPaused(name: string): boolean {
+    return this.#pausedTopics.has(name);
+  }
+
+  setTopicPaused(name: string, isPaused: boolean): void {
+    if (isPaused) this.#pausedTopics.add(name);
+    else this.#pausedTopics.delete(name);
+    this.cluster.catalog.get(name)?.pairFor(this.name)?.takePause();
+  }
+
+  add(topic: Topic<Data, Message>, isOld: boolean): void {
+    const pair = new Pair(topic, this, isOld);
+    topic.pairs = topic.pairs.concat(pair);
+    this.pairs.add(pair);
+    pair.start();
+  }
+
+  remove(pair: Pair<Data, Message>): void {
+    this.pairs.delete(pair);
+    this.tally.remove(pair);
+    this.checker.forget(pair);
+    this.turns.queue(pair, undefined);
+    this.turns.setAlarm(pair, undefined);
+  }
+
+  tick(): void {
+    this.turns.tick();
+    this.checker.tick(this.cluster.peerCount());
+    if (this.context.clock.nowMs % 1_000 === 0) this.backlogs.everySecond();
+  }
+
+  status(): SenderStatus {
+    const { link, tally } = this;
+    const { unread } = this.cluster.catalog;
+    const { verbatim, part } = this.loopParts.counts;
+    return {
+      peer: this.name,
+      state: link.isPaused ? 'paused' : link.state,
+      failure: link.failure,
+      lagMs: unread.hasOld ? undefined : this.backlogs.highestLagMs,
+      topics: tally.counts(unread.count, link.isPaused),
+      ...tally.details(),
+      verbatim: { ...verbatim },
+      rebatched: { ...part },
+      rateLimitedMs: link.rateLimitedMs,
+      throttledMs: this.#budget?.throttledMs ?? 0,
+    };
+  }
+
+  close(): void {
+    for (const pair of this.pairs) pair.close();
+    this.link.close();
+  }
+
+  #followLink(): void {
+    if (this.isRunning) {
+      // An outage often ends with a failover.
+      if (this.#starts > 0) this.checker.checkAll();
+      this.#starts++;
+      this.turns.schedule();
+    } else {
+      for (const pair of this.turns.open) pair.interrupt();
+    }
+  }
+}

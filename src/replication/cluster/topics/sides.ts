@@ -1,0 +1,38 @@
+/** The two sides of a pair, as the pair and its loop see them: a topic of this cluster, and the sender for a peer. */
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { Layout } from '../../send-queue/index.js';
+import type { LoopParts } from '../../send-queue/internal.js';
+import type { Link } from '../link/index.js';
+import type { TopicFacts, TopicId } from '../store.js';
+import type { Context } from './context.js';
+
+/**
+ * A known write is `urgent`. The first comparison and old backlogs are done in the `background`. Making batches deletable is `spare`
+ * work, for which a busy store has little time.
+ */
+export type Urgency = (typeof URGENCIES)[number];
+
+/** The most urgent first. */
+export const URGENCIES = ['urgent', 'background', 'spare'] as const;
+
+export interface TopicSide {
+  readonly id: TopicId;
+  readonly layout: Layout | undefined;
+  readonly isGone: boolean;
+  takeFacts(facts: TopicFacts): void;
+  takeBatch(segmentId: number, position: SourcePosition): void;
+}
+
+export interface PeerSide<Data, Message> {
+  readonly context: Context<Data, Message>;
+  readonly name: string;
+  readonly link: Link<Data>;
+  readonly loopParts: Omit<LoopParts<Data, Message>, 'run' | 'source' | 'destination' | 'format' | 'owner'>;
+  /** The lag of the topics that it has found at its start counts from this time. */
+  readonly waitsSinceMs: number;
+  readonly isRunning: boolean;
+  /** How often it has begun to run: at first, and after each outage or pause. */
+  readonly starts: number;
+  readonly confirmStart: ((topic: string, hasProgress: boolean) => Promise<void>) | undefined;
+  isTopicPaused(name: string): boolean;
+}

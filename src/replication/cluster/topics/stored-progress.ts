@@ -1,0 +1,105 @@
+/** The progress of a segment for a peer, as a record of its topic. */
+import { producerKey, type SourcePosition } from '../../../modules/dedup-keys/index.js';
+import type { Segment, StoredProgress } from '../../send-queue/index.js';
+import {
+  formatProgress,
+  isSkipped,
+  NO_PROGRESS,
+  type Progress,
+  parseProgress,
+  startingAfter,
+  withSkipped,
+} from '../../send-queue/internal.js';
+import { layoutOf, progressKey, readFacts, readRecord } from '../records.js';
+import type { TopicFacts, TopicReads, TopicWrites } from '../store.js';
+
+export interface ProgressOwner {
+  readonly cluster: string;
+  readonly peer: string;
+  readonly facts: Pick<TopicFacts, 'generation'>;
+}
+
+/** Ignores a record that the host has not deleted with an earlier generation of the topic. */
+export async function readProgress<Data>(
+  topic: TopicReads<Data>,
+  { peer, facts }: ProgressOwner,
+  segment: Segment,
+): Promise<StoredProgress | undefined> {
+  const record = await readRecord(topic, progressKey(segment.segmentId, peer));
+  const isForeign = record !== undefined && 'generation' in record && record.generation !== facts.generation;
+  return isForeign ? undefined : record;
+}
+
+export function writeProgress<Data>(
+  topic: TopicWrites<Data>,
+  { peer, facts }: ProgressOwner,
+  segment: Segment,
+  progress: StoredProgress,
+): Promise<unknown> {
+  return topic.put(progressKey(segment.segmentId, peer), JSON.stringify({ ...progress, generation: facts.generation }));
+}
+
+/** True if these facts still have the segment of that owner. Each write must check this in its transaction. */
+export function hasSegment(facts: TopicFacts, owner: ProgressOwner, { segmentId, createdAtMs }: Segment): boolean {
+  const isSameTopic = facts.exists && facts.generation === owner.facts.generation;
+  return isSameTopic && layoutOf(facts).segments.get(segmentId)?.createdAtMs === createdAtMs;
+}
+
+/** Returns undefined if the segment has no progress. */
+export async function loadProgress<Data>(
+  topic: TopicReads<Data>,
+  owner: ProgressOwner,
+  segment: Segment,
+): Promise<Progress | undefined> {
+  const record = await readProgress(topic, owner, segment);
+  const progress = parseProgress(producerKey(owner.cluster, segment), record);
+  return progress === NO_PROGRESS ? undefined : progress;
+}
+
+export async function hasProgress<Data>(
+  topic: TopicReads<Data>,
+  owner: ProgressOwner,
+  facts: TopicFacts,
+): Promise<boolean> {
+  for (const segment of layoutOf(facts).segments.values()) {
+    if ((await loadProgress(topic, owner, segment)) !== undefined) return true;
+  }
+  return false;
+}
+
+/** Excludes the batches up to `last`, and all pruned ancestors, for good. */
+export async function storeStart<Data>(
+  topic: TopicWrites<Data>,
+  owner: ProgressOwner,
+  segment: Segment,
+  last: SourcePosition | undefined,
+): Promise<void> {
+  await update(topic, owner, segment, (stored) => startingAfter(stored, segment.range, last));
+}
+
+/** Returns false if the batch was skipped before, or if its segment is gone. */
+export async function storeSkip<Data>(
+  topic: TopicWrites<Data>,
+  owner: ProgressOwner,
+  segment: Segment,
+  position: SourcePosition,
+): Promise<boolean> {
+  if (!hasSegment(await readFacts(topic), owner, segment)) return false;
+  return update(topic, owner, segment, (stored) =>
+    isSkipped(stored, position) ? stored : withSkipped(stored, position),
+  );
+}
+
+async function update<Data>(
+  topic: TopicWrites<Data>,
+  owner: ProgressOwner,
+  segment: Segment,
+  change: (stored: Progress) => Progress,
+): Promise<boolean> {
+  const producer = producerKey(owner.cluster, segment);
+  const stored = parseProgress(producer, await readProgress(topic, owner, segment));
+  const changed = change(stored);
+  if (changed === stored) return false;
+  await writeProgress(topic, owner, segment, formatProgress(producer, changed));
+  return true;
+}

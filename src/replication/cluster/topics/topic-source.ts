@@ -1,0 +1,77 @@
+/** Presents one generation of a topic to a loop. */
+import { checkObject } from '../../../modules/errors.js';
+import type { MessageHashes } from '../../send-queue/index.js';
+import type { LoopSource, Run } from '../../send-queue/internal.js';
+import { inTransaction, layoutOf, readFacts } from '../records.js';
+import type { TopicFacts } from '../store.js';
+import type { PeerSide, TopicSide } from './sides.js';
+import { hasSegment, type ProgressOwner, readProgress, writeProgress } from './stored-progress.js';
+
+export interface SourcePair<Data, Message> {
+  readonly topic: TopicSide;
+  readonly sender: PeerSide<Data, Message>;
+  readonly progressOwner: ProgressOwner;
+}
+
+/**
+ * The loop trusts a read only after a later read of the layout. That read closes the loop if the generation has changed, so the loop
+ * never sends a batch of another generation.
+ */
+export function sourceOf<Data, Message extends MessageHashes>(
+  { topic, sender, progressOwner }: SourcePair<Data, Message>,
+  run: Run,
+): LoopSource<Data> {
+  const { store, slots, settings } = sender.context;
+  const { name } = topic.id;
+  /** A closed loop calls the store no more, and takes no result. */
+  const inSlot = <Value>(work: () => Promise<Value>): Promise<Value> =>
+    slots.run(() => (run.isOver ? Promise.reject(CLOSED) : work()));
+  /** The loop repeats a read of the layout that seems to hang. While that read waits for its slot, it serves for both. */
+  let waitingFacts: Promise<TopicFacts> | undefined;
+
+  function askForFacts(): Promise<TopicFacts> {
+    let hasStarted = false;
+    const facts = inSlot(() => {
+      hasStarted = true;
+      waitingFacts = undefined;
+      return readFacts(store.topic(name));
+    });
+    if (!hasStarted) waitingFacts = facts;
+    return facts;
+  }
+
+  return {
+    cluster: settings.cluster,
+
+    async layout() {
+      const facts = await (waitingFacts ?? askForFacts());
+      if (!run.isOver) topic.takeFacts(facts);
+      return layoutOf(facts);
+    },
+
+    async read({ segmentId }, after, limit) {
+      const result = await inSlot(() => store.topic(name).read(segmentId, after, limit));
+      checkObject('its result', result);
+      return result;
+    },
+
+    async loadProgress(segment) {
+      const progress = await inSlot(() => readProgress(store.topic(name), progressOwner, segment));
+      // A loop without its starting point would report the deleted part of the excluded history as a loss.
+      await sender.confirmStart?.(name, progress !== undefined);
+      return progress;
+    },
+
+    saveProgress: (segment, progress) =>
+      inSlot(() =>
+        inTransaction(store, name, async (locked) => {
+          const facts = await readFacts(locked);
+          // The next loop, a skip or a new starting point can follow at once.
+          if (run.isOver) return;
+          if (hasSegment(facts, progressOwner, segment)) await writeProgress(locked, progressOwner, segment, progress);
+        }),
+      ),
+  };
+}
+
+const CLOSED = /* @__PURE__ */ new Error('the loop has been closed');

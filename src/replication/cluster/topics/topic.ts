@@ -1,0 +1,37 @@
+/** One generation of a topic of this cluster, with its pair for each peer. */
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { Layout, MessageHashes } from '../../send-queue/index.js';
+import type { TopicFacts, TopicId } from '../store.js';
+import type { Pair } from './pair.js';
+
+/** The list of all topics, as one topic needs it. */
+export interface TopicOwner<Data, Message extends MessageHashes> {
+  takeFacts(topic: Topic<Data, Message>, facts: TopicFacts): void;
+}
+
+export class Topic<Data, Message extends MessageHashes> {
+  /** The list is replaced, and never changed. */
+  pairs: readonly Pair<Data, Message>[] = [];
+  isGone = false;
+
+  /** `layout` is the stored layout, as of the last read. */
+  constructor(
+    readonly id: TopicId,
+    public layout: Layout | undefined,
+    private readonly owner: TopicOwner<Data, Message>,
+  ) {}
+
+  pairFor(peer: string): Pair<Data, Message> | undefined {
+    return this.pairs.find(({ sender }) => sender.name === peer);
+  }
+
+  /** Takes each read of the facts. If they show a deletion, this topic is gone afterwards, and its loops are closed. */
+  takeFacts(facts: TopicFacts): void {
+    if (!this.isGone) this.owner.takeFacts(this, facts);
+  }
+
+  /** A read for one peer has found a batch of a local producer. That costs the other peers no read, and starts their lag. */
+  takeBatch(segmentId: number, position: SourcePosition): void {
+    for (const pair of this.pairs) if (!pair.isOpen && pair.lacks(segmentId, position)) pair.wake(segmentId);
+  }
+}

@@ -1,0 +1,246 @@
+/** All topics for all peers, as the rest of the replication sees them. */
+import { earliest, isSameEntry, parseSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
+import { checkInteger, checkObject, IsthmusError, refuseArgument, show } from '../../../modules/errors.js';
+import { TICK_MS } from '../../../modules/tasks/index.js';
+import { type Layout, type MessageHashes, nextPosition, type Segment } from '../../send-queue/index.js';
+import { isSkipped, ownPosition } from '../../send-queue/internal.js';
+import { inTransaction } from '../records.js';
+import type { WaitForAllOptions, WaitOptions, Write } from '../replication.js';
+import type { BlockedBatch, TopicStatus } from '../status.js';
+import type { TopicId } from '../store.js';
+import { Catalog } from './catalog.js';
+import type { Context } from './context.js';
+import { statusOf } from './pair-status.js';
+import { type GuardedPeer, PeerSender } from './peer-sender.js';
+import { Poller } from './poller.js';
+import { Slots } from './slots.js';
+import { storeSkip } from './stored-progress.js';
+import type { Topic } from './topic.js';
+import { Waits } from './waits.js';
+
+/** A cursor passes the copies from other clusters only so that they become deletable, which is not urgent. */
+const PASS_COPIES_EVERY_MS = 2_000;
+/** A store is busy if calls wait so long, and for some time afterwards. */
+const BUSY = { delayMs: 300, lastsMs: 2_000 };
+/** Each topic that a restore of this cluster has hit reports it, and one look at all topics serves them all. */
+const STIR_ALL_EVERY_MS = 60_000;
+
+export interface TopicsStatus {
+  readonly hasListed: boolean;
+  /** A report, while the list of topics or a poll fails. */
+  readonly failure: string | undefined;
+  /** The time since this process has last reported `sourceRestored`. */
+  readonly sinceRestoreMs: number | undefined;
+}
+
+export class Topics<Data, Message extends MessageHashes> {
+  readonly #context: Context<Data, Message>;
+  readonly #peers = new Map<string, PeerSender<Data, Message>>();
+  readonly #catalog: Catalog<Data, Message>;
+  readonly #poller: Poller<Data, Message>;
+  readonly #waits: Waits<Data, Message>;
+  readonly #withCopies = new Set<string>();
+  #restoredAtMs: number | undefined;
+  #busyUntilMs = 0;
+  #isStirWanted = false;
+  #stirredAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: Omit<Context<Data, Message>, 'slots' | 'isStoreBusy' | 'onSourceRestored'>) {
+    const { clock } = parts;
+    this.#context = {
+      ...parts,
+      slots: new Slots(clock),
+      isStoreBusy: () => clock.nowMs < this.#busyUntilMs,
+      onSourceRestored: () => this.takeRestore(),
+    };
+    this.#catalog = new Catalog(this.#context, {
+      onListed: (name) => this.#poller.pollNow(name),
+      onAdded: (topic, isOld) => {
+        for (const sender of this.#peers.values()) sender.add(topic, isOld);
+      },
+    });
+    this.#poller = new Poller(this.#context, this.#catalog);
+    this.#waits = new Waits(this.#context, this.#catalog, this.#peers);
+  }
+
+  start(): void {
+    const { clock } = this.#context;
+    this.#catalog.listSoon();
+    clock.every(TICK_MS, () => this.#tick());
+    const closeLoops = (): void => {
+      for (const { turns } of this.#peers.values()) for (const pair of turns.open) pair.interrupt();
+    };
+    clock.done.then(closeLoops, closeLoops);
+  }
+
+  get peers(): ReadonlyMap<string, PeerSender<Data, Message>> {
+    return this.#peers;
+  }
+
+  /** Starts to send to a peer whose starting point is stored. Nothing is sent if the caller pauses the result at once. */
+  join(name: string, peer: GuardedPeer<Data>): PeerSender<Data, Message> {
+    this.leave(name);
+    const cluster = { catalog: this.#catalog, peerCount: () => Math.max(1, this.#peers.size) };
+    const sender = new PeerSender(this.#context, name, peer, cluster);
+    this.#peers.set(name, sender);
+    for (const topic of this.#catalog.topics) sender.add(topic, true);
+    return sender;
+  }
+
+  leave(name: string): void {
+    const sender = this.#peers.get(name);
+    if (sender === undefined) return;
+    this.#peers.delete(name);
+    sender.close();
+  }
+
+  get(name: string): { readonly id: TopicId; readonly layout: Layout | undefined } | undefined {
+    return this.#catalog.get(name);
+  }
+
+  wake(name: string, segmentId?: number): void {
+    checkName('the topic', name);
+    if (segmentId !== undefined) checkInteger('segmentId', segmentId);
+    const topic = this.#catalog.get(name);
+    if (!this.#catalog.names.has(name)) this.#catalog.listSoon();
+    if (topic !== undefined) this.#poller.takeWake(topic);
+    let isRead = false;
+    for (const pair of topic?.pairs ?? []) {
+      pair.wake(segmentId);
+      if (pair.refusal !== undefined) pair.sender.checker.takeRecent(pair);
+      isRead ||= pair.sender.isRunning && (pair.state === 'copying' || pair.state === 'starting');
+    }
+    // The call can mean a deletion or a new layout, which no loop would find.
+    if (!isRead && this.#catalog.names.has(name)) this.#poller.pollSoon(name);
+  }
+
+  /** The receiver has stored copies in a topic. */
+  takeCopies({ name }: TopicId): void {
+    this.#withCopies.add(name);
+  }
+
+  /** The store of this cluster was restored, or has failed over. */
+  takeRestore(): void {
+    this.#restoredAtMs = this.#context.clock.nowMs;
+    this.#isStirWanted = true;
+  }
+
+  deletableUpTo(id: TopicId, segmentId = 0): SourcePosition | undefined {
+    checkInteger('segmentId', segmentId);
+    const pairs = this.#decidingTopic(id)?.pairs;
+    if (pairs === undefined) return undefined;
+    // Without a peer, no batch is needed. Positions begin with the time.
+    if (pairs.length === 0) return nextPosition(undefined, this.#context.settings.now() + 1);
+    return pairs.map((pair) => pair.trustedRecordOf(segmentId)?.deletableUpTo).reduce(earliest);
+  }
+
+  /** True if no peer needs this sealed segment. */
+  isDrained(id: TopicId, segment: Segment): boolean {
+    return (
+      segment.state === 'sealed' && this.#decidingTopic(id)?.pairs.every((pair) => pair.isDrained(segment)) === true
+    );
+  }
+
+  /** Returns false if the batch was skipped before. */
+  async skip(batch: BlockedBatch): Promise<boolean> {
+    checkObject('the batch', batch);
+    const { peer, topic: id, segmentId } = batch;
+    const position = parseSourcePosition(batch.position);
+    const pair = this.#topicOf(id)?.pairFor(peer);
+    const record = pair?.recordOf(segmentId);
+    if (record !== undefined && isSkipped(record.progress, position)) return false;
+    const blocked = record?.troubles?.blockage?.position;
+    if (pair === undefined || record === undefined || blocked === undefined || !isSameEntry(blocked, position)) {
+      const found = `the batch ${batch.position} does not block segment ${segmentId} of the topic ${show(id.name)} for ${show(peer)}`;
+      throw new IsthmusError(
+        'invalidOperation',
+        `${found}: only a batch that the status names as blocked can be skipped`,
+      );
+    }
+    return pair.withoutLoop(async () => {
+      const isNew = await inTransaction(this.#context.store, id.name, (topic) => {
+        return storeSkip(topic, pair.progressOwner, record.segment, position);
+      });
+      pair.takeSkip(record.producer, position);
+      return isNew;
+    });
+  }
+
+  async untilCopied(write: Write, options: WaitOptions = {}): Promise<void> {
+    checkObject('the write', write);
+    checkObject('options', options);
+    const { topic, segmentId = 0, position } = write;
+    const checked = {
+      topic: checkedId(topic),
+      segmentId: checkInteger('segmentId', segmentId),
+      position: ownPosition(position),
+    };
+    return this.#waits.untilCopied(checked, options);
+  }
+
+  async untilAllCopied(options: WaitForAllOptions = {}): Promise<void> {
+    checkObject('options', options);
+    if (options.topic !== undefined) checkName('options.topic', options.topic);
+    return this.#waits.untilAllCopied(options);
+  }
+
+  status(): TopicsStatus {
+    return {
+      hasListed: this.#catalog.hasListed,
+      failure: this.#catalog.failure ?? this.#poller.failure,
+      sinceRestoreMs: this.#restoredAtMs === undefined ? undefined : this.#context.clock.nowMs - this.#restoredAtMs,
+    };
+  }
+
+  topicStatus(name: string): Omit<TopicStatus, 'convergence'> | undefined {
+    checkName('the topic', name);
+    const topic = this.#catalog.get(name);
+    if (topic === undefined) return undefined;
+    const peers = [...this.#peers.values()].flatMap(({ name: peer, backlogs }) => {
+      const pair = topic.pairFor(peer);
+      return pair === undefined ? [] : statusOf(pair, backlogs, this.#poller.failureOf(name));
+    });
+    return { ...topic.id, peers };
+  }
+
+  #topicOf(id: TopicId): Topic<Data, Message> | undefined {
+    const { name, generation } = checkedId(id);
+    const topic = this.#catalog.get(name);
+    return topic?.id.generation === generation ? topic : undefined;
+  }
+
+  /** The topic, if its pairs are all that can need its batches. */
+  #decidingTopic(id: TopicId): Topic<Data, Message> | undefined {
+    const topic = this.#topicOf(id);
+    return this.#context.clock.isOver || !this.#context.hooks.hasAllPeers() ? undefined : topic;
+  }
+
+  #tick(): void {
+    const { clock, slots, hooks } = this.#context;
+    slots.tick();
+    const delayMs = Math.max(slots.delayMs, hooks.receiverDelayMs());
+    if (delayMs >= BUSY.delayMs) this.#busyUntilMs = clock.nowMs + BUSY.lastsMs;
+    this.#catalog.tick();
+    this.#poller.tick();
+    if (clock.nowMs % PASS_COPIES_EVERY_MS === 0) {
+      for (const name of this.#withCopies) for (const pair of this.#catalog.get(name)?.pairs ?? []) pair.stir('spare');
+      this.#withCopies.clear();
+    }
+    if (this.#isStirWanted && clock.nowMs - this.#stirredAtMs >= STIR_ALL_EVERY_MS) {
+      this.#isStirWanted = false;
+      this.#stirredAtMs = clock.nowMs;
+      for (const { pairs } of this.#peers.values()) for (const pair of pairs) pair.stir('spare');
+    }
+    for (const sender of this.#peers.values()) sender.tick();
+  }
+}
+
+function checkName(label: string, name: string): void {
+  if (typeof name !== 'string') refuseArgument(label, name, 'the name of a topic');
+}
+
+function checkedId(id: TopicId): TopicId {
+  checkObject('the topic', id);
+  checkName('the name of the topic', id.name);
+  return { name: id.name, generation: checkInteger('the generation of the topic', id.generation) };
+}

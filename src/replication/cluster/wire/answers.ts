@@ -1,0 +1,194 @@
+/** The answers to jobs, and the response that carries them in the order of the jobs. */
+
+import { checkInteger, checkList, checkObject, messageOf, refuseArgument, show } from '../../../modules/errors.js';
+import { type ExchangeResult, readExchangeResults } from '../../convergence/index.js';
+import type { CopyAnswer, DescribedSegment } from '../../send-queue/index.js';
+import type { ClusterResponse } from '../options.js';
+import type { TopicId } from '../store.js';
+import type { Job, ListJob, LoadedJob, StoreJob } from './jobs.js';
+import { parseVersioned, WIRE_VERSION } from './request.js';
+
+/** The peer has the topic in the sender's generation. */
+export interface Described {
+  readonly type: 'described';
+  /** The active segments, whose ranges and buckets are the peer's shape. */
+  readonly segments: readonly DescribedSegment[];
+  /** True if one element stands for several segments outside the sources. The answer then does not show the shape. */
+  readonly isBrief?: boolean | undefined;
+  /** False if the topic has no stored layout, or has fixed partitions. An exchange cannot change such a topic. */
+  readonly canConverge: boolean;
+}
+
+export interface Stored {
+  readonly type: 'stored';
+  /** For the first runs of the job. The receiver has not stored the later runs. */
+  readonly answers: readonly CopyAnswer[];
+  /** A batch in the first run without an answer. `index` counts all batches of the job. */
+  readonly rejected?: { readonly index: number; readonly reason: string } | undefined;
+  /** How long the job has waited for other jobs before its transaction. */
+  readonly waitedMs?: number | undefined;
+  /** The time of its transaction, unless that was quick. */
+  readonly slowMs?: number | undefined;
+}
+
+export interface Exchanged {
+  readonly type: 'exchanged';
+  readonly result: ExchangeResult;
+}
+
+/** One page of the peer's generations, in the order of the names. */
+export interface Listed {
+  readonly type: 'listed';
+  readonly topics: readonly TopicId[];
+  readonly hasMore: boolean;
+}
+
+/** The peer lacks the sender's generation of the topic. */
+export interface Refusal {
+  /** A `missing` topic could be created in that generation, and a `deleted` topic cannot. */
+  readonly type: 'missing' | 'deleted' | 'otherGeneration';
+  /** The generation on the peer. */
+  readonly generation: number;
+}
+
+export interface Failed {
+  readonly type: 'failed';
+  readonly reason: string;
+  /** True if the receiver has not tried the job, because its store is still busy with earlier jobs. */
+  readonly isBusy?: boolean;
+  /** True if the topic takes no write at all, so the batches of the job are not the cause. */
+  readonly isUnwritable?: boolean;
+}
+
+export interface Alive {
+  readonly type: 'alive';
+  /** The receiver still works on jobs that have arrived so long ago. */
+  readonly delayMs: number;
+}
+
+export type Answer =
+  Described | Stored | Exchanged | Listed | Refusal | Failed | Alive | { readonly type: 'unknownKind' };
+
+const SUCCESSES = {
+  describe: 'described',
+  store: 'stored',
+  exchange: 'exchanged',
+  listGenerations: 'listed',
+  probe: 'alive',
+} as const;
+const REFUSALS: readonly unknown[] = ['missing', 'deleted', 'otherGeneration'];
+const COPY_ANSWERS: readonly unknown[] = ['stored', 'duplicate', 'sealed', 'gap', 'partial'];
+const MAX_REASON_LENGTH = 1_000;
+
+export function isRefusal(answer: Answer): answer is Refusal {
+  return REFUSALS.includes(answer.type);
+}
+
+/** An error of a database can quote a whole batch. */
+export function shortened(reason: string): string {
+  return reason.length > MAX_REASON_LENGTH ? `${reason.slice(0, MAX_REASON_LENGTH)}...` : reason;
+}
+
+export function failed(cause: unknown): Failed {
+  return { type: 'failed', reason: shortened(messageOf(cause)) };
+}
+
+export function busy(reason: string): Failed {
+  return { ...failed(reason), isBusy: true };
+}
+
+export function unwritable(cause: unknown): Failed {
+  return { ...failed(cause), isUnwritable: true };
+}
+
+export function describeRefusal({ generation }: TopicId, refusal: Refusal): string {
+  switch (refusal.type) {
+    case 'missing':
+      return `the peer does not have the topic: create it there in generation ${generation}`;
+    case 'deleted':
+      return `the peer has deleted generation ${generation} of the topic, and is at generation ${refusal.generation}`;
+    case 'otherGeneration':
+      return `the peer has generation ${refusal.generation} of the topic, and this cluster has generation ${generation}`;
+  }
+}
+
+export function formatResponse(answers: readonly Answer[]): ClusterResponse {
+  return JSON.stringify({ version: WIRE_VERSION, answers });
+}
+
+/** Throws unless the response has one answer for each job. An answer that does not suit its job becomes a failure of that job. */
+export function parseResponse(response: ClusterResponse, jobs: readonly LoadedJob<unknown>[]): Answer[] {
+  const { answers } = parseVersioned('the response', response) as { readonly answers: readonly Answer[] };
+  if (!Array.isArray(answers) || answers.length !== jobs.length) {
+    refuseArgument('the response', response, `the result of receive, with ${jobs.length} answers`);
+  }
+  return jobs.map(({ job }, i) => {
+    try {
+      return checkedAnswer(answers[i], job);
+    } catch (cause) {
+      return failed(cause);
+    }
+  });
+}
+
+function checkedAnswer(answer: Answer, job: Job): Answer {
+  checkObject('the answer of the peer', answer);
+  if (answer.type === 'failed') return checkedFailure(answer);
+  if (answer.type === 'unknownKind')
+    return failed(`the peer does not know the job ${show(job.kind)}: upgrade the peer`);
+  if (isRefusal(answer) && 'topic' in job) {
+    checkInteger('the generation of the peer', answer.generation);
+    return answer;
+  }
+  if (answer.type !== SUCCESSES[job.kind]) refuseArgument('the answer of the peer', answer, `an answer to ${job.kind}`);
+  if (answer.type === 'alive') checkInteger('the delay of the peer', answer.delayMs);
+  if (answer.type === 'described') checkList('the segments of the peer', answer.segments);
+  if (answer.type === 'stored' && job.kind === 'store') checkStored(answer, job);
+  if (answer.type === 'listed' && job.kind === 'listGenerations') return checkedPage(answer, job);
+  return answer.type === 'exchanged' ? checkedExchange(answer) : answer;
+}
+
+function checkedFailure({ reason, isBusy, isUnwritable }: Failed): Failed {
+  if (isBusy === true) return busy(reason);
+  return isUnwritable === true ? unwritable(reason) : failed(reason);
+}
+
+function checkStored({ answers, rejected, waitedMs, slowMs }: Stored, { runs }: StoreJob): void {
+  if (!Array.isArray(answers) || answers.length > runs.length || !answers.every((one) => COPY_ANSWERS.includes(one))) {
+    refuseArgument('the answers of the peer', answers, `at most ${runs.length} answers to copies`);
+  }
+  if (waitedMs !== undefined) checkInteger('the wait of the job', waitedMs);
+  if (slowMs !== undefined) checkInteger('the time of the transaction', slowMs);
+  if (rejected === undefined) return;
+  const first = runs.slice(0, answers.length).reduce((sum, { count = 1 }) => sum + count, 0);
+  const run = runs[answers.length];
+  const count = run === undefined ? 0 : (run.count ?? 1);
+  checkInteger('the index of the rejected batch', rejected.index, first, first + count - 1);
+  if (typeof rejected.reason !== 'string') refuseArgument('the reason for the rejection', rejected.reason, 'a text');
+}
+
+export function checkedTopicIds(label: string, topics: readonly TopicId[]): TopicId[] {
+  checkList(label, topics);
+  return topics.map((topic) => {
+    checkObject(`an element of ${label}`, topic);
+    if (typeof topic.name !== 'string') refuseArgument(`a name in ${label}`, topic.name, 'a text');
+    return { name: topic.name, generation: checkInteger(`a generation in ${label}`, topic.generation) };
+  });
+}
+
+/** A page that does not advance would be requested for ever. */
+function checkedPage(answer: Listed, { after }: ListJob): Listed {
+  const topics = checkedTopicIds('the generations of the peer', answer.topics);
+  const last = topics.at(-1)?.name;
+  const hasMore = answer.hasMore === true;
+  const advances = last !== undefined && (after === undefined || last > after);
+  if (hasMore && !advances) refuseArgument('the last name of the page', last, 'a name after the previous page');
+  return { type: 'listed', topics, hasMore };
+}
+
+function checkedExchange(answer: Exchanged): Exchanged | Failed {
+  // The job names the topic, and the reader of results refuses some names that a store may have.
+  const [result] = readExchangeResults([{ ...answer.result, topic: 'topic' }]);
+  if (result === undefined || 'refusal' in result) return failed(result?.refusal);
+  return { type: 'exchanged', result: { ...result, topic: answer.result.topic } };
+}

@@ -1,0 +1,55 @@
+/** The jobs in the header of a request. Readers ignore unknown fields. */
+import type { PeerState } from '../../../modules/merge-rule/internal.js';
+import type { CopyRequest, DescribeRequest } from '../../send-queue/index.js';
+import type { Creation } from './creation.js';
+import type { Run } from './runs.js';
+
+interface TopicJob {
+  readonly topic: string;
+  readonly generation: number;
+}
+
+/** Asks for the segments of a topic, and for their windows. */
+export interface DescribeJob extends TopicJob {
+  readonly kind: 'describe';
+  readonly request: Omit<DescribeRequest, 'cluster'>;
+  /** Present if the receiver may create the topic. */
+  readonly create?: Creation | undefined;
+  /** True if the sender does not need the shape, so that the answer may be brief. */
+  readonly isBrief?: boolean | undefined;
+}
+
+/** Brings copies of one source segment. It never creates the topic. */
+export interface StoreJob extends TopicJob {
+  readonly kind: 'store';
+  readonly request: Omit<CopyRequest<unknown>, 'copies'>;
+  readonly runs: readonly Run[];
+  /** True if the job is large, and can have overtaken earlier copies that were still under way. */
+  readonly mayWait?: true | undefined;
+}
+
+/** Brings the sender's state of the topic's layout. */
+export interface ExchangeJob extends TopicJob {
+  readonly kind: 'exchange';
+  readonly state: PeerState;
+}
+
+/** Asks for the generations of the names that have been deleted at least once. */
+export interface ListJob {
+  readonly kind: 'listGenerations';
+  /** The last name of the previous page. */
+  readonly after?: string | undefined;
+}
+
+/** Asks whether the peer and its store work at all. */
+export interface ProbeJob {
+  readonly kind: 'probe';
+}
+
+export type Job = DescribeJob | StoreJob | ExchangeJob | ListJob | ProbeJob;
+
+/** A job with its share of the request's batches. */
+export interface LoadedJob<Data> {
+  readonly job: Job;
+  readonly batches: readonly Data[];
+}

@@ -1,0 +1,136 @@
+/** Compares the progress of a segment with a view of the destination. */
+import { earliest, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
+import type { HashRange } from '../../../modules/ring/index.js';
+import type { DescribedSource } from '../receiver/messages.js';
+import {
+  batchOf,
+  type Claim,
+  commonPosition,
+  cursorAt,
+  highestOf,
+  type InheritedClaim,
+  includes,
+  justBefore,
+  rangesOf,
+  spans,
+} from './evidence.js';
+import type { Pauses } from './pauses.js';
+import type { Checkpoint, Progress } from './progress.js';
+import type { View } from './view.js';
+
+/** The claims that a view lacks. */
+export interface Losses {
+  readonly own: readonly Claim[];
+  readonly inherited: readonly InheritedClaim[];
+}
+
+/** The windows that a view must have, to be compared with the progress. The range of a segment includes all its claims. */
+export function sourcesOf(segment: DescribedSource, { inherited }: Progress): DescribedSource[] {
+  const ranges = new Map([[segment.producer, segment.range]]);
+  // An ancestor is asked only for its own keys. After a merge of many segments, each of them has few.
+  for (const { producer, range } of inherited) {
+    const { start, end } = ranges.get(producer) ?? range;
+    ranges.set(producer, { start: Math.min(start, range.start), end: Math.max(end, range.end) });
+  }
+  return Array.from(ranges, ([producer, range]) => ({ producer, range }));
+}
+
+/**
+ * Returns undefined if the view has all evidence. The progress must be from before the request, because a slow response lacks the
+ * copies that were confirmed meanwhile. `isRetained` says whether the source still has the segment of a producer key.
+ */
+export function lossesIn(
+  view: View,
+  segment: DescribedSource,
+  progress: Progress,
+  isRetained: (producer: string) => boolean,
+): Losses | undefined {
+  const shown = view.evidenceOf(segment.producer, segment.range);
+  const own = progress.evidence.filter((claim) => !includes(shown, claim));
+  const inherited = progress.inherited.filter((claim) => {
+    const ofAncestor = view.evidenceOf(claim.producer, claim.range);
+    // A host may delete the windows of a pruned segment. A restore would have removed the later copies of these keys too.
+    const isDeleted = ofAncestor.length === 0 && !isRetained(claim.producer) && spans(shown, claim.range);
+    return !isDeleted && !includes(ofAncestor, claim);
+  });
+  return own.length + inherited.length === 0 ? undefined : { own, inherited };
+}
+
+/** How a segment heals the loss of its own copies. */
+export interface Rewind {
+  readonly progress: Progress;
+  /** The destination still has all copies up to this watermark. */
+  readonly kept: SourcePosition | undefined;
+  /** The last copy that it has lost. */
+  readonly lastLost: SourcePosition | undefined;
+}
+
+/** Moves the cursor back only as far as the lost ranges need, so that healing does not read a whole old segment. */
+export function rewind(progress: Progress, lost: readonly Claim[], shown: readonly Claim[]): Rewind {
+  const kept = commonPosition(shown, rangesOf(lost));
+  const rewound = earliest(progress.cursor, kept && cursorAt(kept));
+  // The last copy for quiet keys can be older than the batches that the host was allowed to delete.
+  const lasting = isShown(progress.lasting, shown) ? progress.lasting : undefined;
+  const cursor = later(later(rewound, lasting?.cursor), progress.startAfter);
+  const healed = { ...progress, cursor, evidence: shown, lasting, heals: progress.heals + 1 };
+  return { progress: healed, kept, lastLost: highestOf(lost) };
+}
+
+/** The position up to which the destination has kept all batches that were confirmed before a loss. */
+export function intactUpTo(
+  before: Progress,
+  lost: readonly Claim[],
+  shown: readonly Claim[],
+  pauses: Pauses,
+): SourcePosition | undefined {
+  const ends = lost.map(({ range }) => {
+    const kept = commonPosition(shown, [range]);
+    const firstLost = pauses.copyAfter(range, kept);
+    return firstLost === undefined ? kept && cursorAt(kept) : justBefore(firstLost);
+  });
+  return ends.reduce(earliest, before.cursor);
+}
+
+/** The position up to which the destination has all batches, according to its windows or to a checkpoint that they confirm. */
+export function copiedUpTo(
+  shown: readonly Claim[],
+  keys: HashRange,
+  checkpoints: readonly (Checkpoint | undefined)[],
+): SourcePosition | undefined {
+  const common = commonPosition(shown, [keys]);
+  const cursors = checkpoints.filter((checkpoint) => isShown(checkpoint, shown)).map((one) => one?.cursor);
+  return cursors.reduce(later, common && cursorAt(common));
+}
+
+function isShown(checkpoint: Checkpoint | undefined, shown: readonly Claim[]): boolean {
+  return checkpoint?.evidence.every((claim) => includes(shown, claim)) === true;
+}
+
+/** The facts about a source segment that show whether it can heal a loss. */
+export interface Remains {
+  /** The first batch that the segment has now. */
+  readonly oldest: SourcePosition | undefined;
+  /** The first batch that it has ever sent, if that is known. */
+  readonly first: SourcePosition | undefined;
+  /** The destination has all batches up to here, or a restore of the source has removed them. */
+  readonly explained: SourcePosition | undefined;
+  readonly pauses: Pauses;
+}
+
+/** Says whether the source has deleted batches whose copies are lost. Positions may have gaps, so that is not always known. */
+export function harmOf(
+  lost: readonly Claim[],
+  shown: readonly Claim[],
+  { oldest, first, explained, pauses }: Remains,
+): 'none' | 'possible' | 'certain' {
+  const isDeleted = (position: SourcePosition): boolean => oldest === undefined || isAfter(oldest, batchOf(position));
+  const isHarmful = (position: SourcePosition): boolean => isDeleted(position) && isAfter(position, explained);
+  const harms = lost.map(({ range, upTo }) => {
+    const kept = commonPosition(shown, [range]);
+    const firstLost = pauses.copyAfter(range, kept);
+    if (isHarmful(upTo) || (firstLost !== undefined && isHarmful(firstLost))) return 'certain';
+    return isDeleted(upTo) || isHarmful(firstLost ?? kept ?? first ?? upTo) ? 'possible' : 'none';
+  });
+  if (harms.includes('certain')) return 'certain';
+  return harms.includes('possible') ? 'possible' : 'none';
+}

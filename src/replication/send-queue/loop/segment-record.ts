@@ -1,0 +1,98 @@
+/** What a loop knows of a segment. It outlasts the loop, answers for it, and lets the next loop go on where this one has stopped. */
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { Segment } from '../../../modules/layout/index.js';
+import type { DescribedSegment, DescribedSource } from '../receiver/messages.js';
+import type { BatchBlockage } from './blockade.js';
+import { isSkipped, withSkipped } from './exclusions.js';
+import { lossesIn, sourcesOf } from './losses.js';
+import type { Progress } from './progress.js';
+import type { ReleaseRecord } from './release.js';
+import type { RepeatedLosses } from './repeated-losses.js';
+import type { Limits } from './settings.js';
+import type { Hole } from './source-watch.js';
+import { View } from './view.js';
+
+/** Without these facts, each new loop would repeat a report, or cut a pause short. */
+export interface Troubles {
+  readonly blockage: BatchBlockage | undefined;
+  readonly repeatedLosses: RepeatedLosses | undefined;
+  readonly hole: Hole | undefined;
+  readonly judgedAfter: SourcePosition | undefined;
+  readonly judgedUpTo: SourcePosition | undefined;
+  /** The losses among those deletions. The stored progress can lack them. */
+  readonly lost: Progress['lost'];
+}
+
+export interface SegmentRecord {
+  readonly segment: Segment;
+  readonly producer: string;
+  readonly state: 'starting' | 'waiting' | 'copying' | 'blocked' | 'drained';
+  readonly progress: Progress;
+  /** The cursor, once it has been compared with the destination. */
+  readonly confirmed: SourcePosition | undefined;
+  readonly deletableUpTo: SourcePosition | undefined;
+  /** True if the destination no longer needs the sealed segment. */
+  readonly isDrained: boolean;
+  /** False if a check of its descendants stands for this segment. */
+  readonly needsCheck: boolean;
+  readonly release: ReleaseRecord | undefined;
+  /** Undefined if the segment has none. */
+  readonly troubles: Troubles | undefined;
+}
+
+/** The records must be in the order of their segment ids, as a loop returns them. */
+export function recordIn(records: readonly SegmentRecord[], segmentId: number): SegmentRecord | undefined {
+  let [low, high] = [0, records.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const record = records[middle] as SegmentRecord;
+    if (record.segment.segmentId === segmentId) return record;
+    if (record.segment.segmentId < segmentId) low = middle + 1;
+    else high = middle;
+  }
+  return undefined;
+}
+
+/** The windows that `lacksCopies` needs. */
+export function sourcesToCheck(records: readonly SegmentRecord[]): DescribedSource[] {
+  return records.filter(isChecked).flatMap((record) => sourcesOf(describedOf(record), record.progress));
+}
+
+/** True if a response to `describe` lacks copies that the destination had. Throws for a malformed response. */
+export function lacksCopies(records: readonly SegmentRecord[], response: readonly DescribedSegment[]): boolean {
+  const view = new View(response);
+  const producers = new Set(records.map(({ producer }) => producer));
+  const isRetained = (producer: string): boolean => producers.has(producer);
+  return records
+    .filter(isChecked)
+    .some((one) => lossesIn(view, describedOf(one), one.progress, isRetained) !== undefined);
+}
+
+/** When a loop has work without a new batch: a blocked batch is tried again, or a check makes batches deletable. */
+export function nextDueMs(records: readonly SegmentRecord[], { maxReplicaLagMs }: Limits): number | undefined {
+  let dueMs = Number.POSITIVE_INFINITY;
+  for (const { state, release, troubles } of records) {
+    if (state === 'starting' || state === 'waiting') continue;
+    const ripeMs = (release?.marks[0]?.sinceMs ?? Number.POSITIVE_INFINITY) + maxReplicaLagMs;
+    dueMs = Math.min(dueMs, ripeMs, troubles?.blockage?.retryAtMs ?? Number.POSITIVE_INFINITY);
+  }
+  return Number.isFinite(dueMs) ? dueMs : undefined;
+}
+
+export function withSkippedBlockage(record: SegmentRecord, position: SourcePosition): SegmentRecord {
+  const { state, progress, troubles } = record;
+  return {
+    ...record,
+    progress: isSkipped(progress, position) ? progress : withSkipped(progress, position),
+    state: state === 'blocked' ? 'copying' : state,
+    troubles: troubles && { ...troubles, blockage: undefined },
+  };
+}
+
+function isChecked({ needsCheck, progress }: SegmentRecord): boolean {
+  return needsCheck && progress.evidence.length + progress.inherited.length > 0;
+}
+
+function describedOf({ producer, segment }: SegmentRecord): DescribedSource {
+  return { producer, range: segment.range };
+}

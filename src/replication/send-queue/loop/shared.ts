@@ -1,0 +1,61 @@
+/** What a loop gets from its user, and what all its segments share. */
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { Layout, Segment } from '../../../modules/layout/index.js';
+import type { SegmentResponse } from '../receiver/messages.js';
+import type { Memory } from './memory.js';
+import type { Overtaking } from './overtaking.js';
+import type { BatchFormat, RebatchBudget, ReplicationDestination, ReplicationSource, StoredBatch } from './ports.js';
+import type { ReadHabit } from './read-habit.js';
+import type { ReadLimit } from './read-size.js';
+import type { Run } from './run.js';
+import type { RunRequest } from './runs.js';
+import type { Settings } from './settings.js';
+import type { SharedCall } from './shared-call.js';
+
+export interface LoopSource<Data> extends Omit<ReplicationSource<Data>, 'read'> {
+  read(
+    segment: Segment,
+    after: SourcePosition | undefined,
+    limit: ReadLimit,
+  ): ReturnType<ReplicationSource<Data>['read']>;
+}
+
+export interface Distance {
+  /** The time of the quickest recent response, if it is known. */
+  readonly roundTripMs?: number | undefined;
+}
+
+export interface LoopDestination<Data> extends Distance, Pick<ReplicationDestination<Data>, 'describe'> {
+  /** The response has an answer for each batch of each run. */
+  store(request: RunRequest<Data>): Promise<readonly SegmentResponse[]>;
+  /** Offers copies without batches, which only move windows. A later view shows the result. Only a loop that skips batches needs it. */
+  advance?(request: RunRequest<never>): Promise<void>;
+}
+
+/** The user of a loop that is one of many, and that is closed when it is at rest. Such a loop holds no batches of a blocked segment. */
+export interface LoopOwner {
+  /** Called in the middle of a step, so look at the loop only later. */
+  onChange(): void;
+  /** Gets the batches that a queue has taken. */
+  onRead(segmentId: number, batches: readonly Pick<StoredBatch<unknown>, 'position' | 'isCopy'>[]): void;
+}
+
+export interface LoopParts<Data, Message> {
+  readonly run: Run;
+  readonly source: LoopSource<Data>;
+  readonly destination: LoopDestination<Data>;
+  readonly format: BatchFormat<Data, Message>;
+  readonly budget: RebatchBudget | undefined;
+  readonly settings: Settings;
+  readonly memory: Memory;
+  readonly overtaking: Overtaking;
+  readonly readHabit: ReadHabit;
+  readonly counts: Readonly<Record<'verbatim' | 'part', { copies: number; bytes: number }>>;
+  readonly owner: LoopOwner | undefined;
+}
+
+export interface Shared<Data, Message> extends LoopParts<Data, Message> {
+  readonly layout: SharedCall<Layout>;
+  /** True if the layout has the segment of this producer key. */
+  isRetained(producer: string): boolean;
+}

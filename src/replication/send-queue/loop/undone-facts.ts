@@ -1,0 +1,30 @@
+/** A failover of the source takes back stored progress. Some facts in it still hold, and a process that knows them stores them again. */
+import { isAfter } from '../../../modules/entry/index.js';
+import { withSkipsOf } from './exclusions.js';
+import { lastSeenIn, type PositionSpan, type Progress } from './progress.js';
+import { withInheritanceOf, withLasting } from './progress-merge.js';
+import type { SegmentRecord } from './segment-record.js';
+
+/**
+ * Takes the record of the last loop. The host can have deleted the batches that this loop had released, and pruned the ancestors that it
+ * had taken over. Without its skips, the destination would seem to have the skipped batches. Returns `loaded` if nothing is new.
+ */
+export function withLastLoop(loaded: Progress, { progress }: SegmentRecord): Progress {
+  const released = progress.heals < loaded.heals ? loaded : withLasting(loaded, progress.lasting);
+  return withSkipsOf(withInheritanceOf(released, progress), progress);
+}
+
+/**
+ * Takes the record from before a restore that has changed the layout. That restore can also have removed released batches. Their release
+ * does not return, because they would then look deleted, and a new batch at one of their positions would be dropped without a report.
+ */
+export function withRestored(loaded: Progress, { progress, deletableUpTo }: SegmentRecord): Progress {
+  const explained = isAfter(deletableUpTo, loaded.undoneUpTo) ? { ...loaded, undoneUpTo: deletableUpTo } : loaded;
+  return withSkipsOf(withInheritanceOf(explained, progress), progress);
+}
+
+/** The batches that a loop has read, and that the host was not allowed to delete. */
+export function unreleasedIn({ progress, deletableUpTo }: SegmentRecord): PositionSpan | undefined {
+  const upTo = lastSeenIn(progress);
+  return upTo && { after: deletableUpTo, upTo };
+}

@@ -1,0 +1,276 @@
+/** What can happen to one cluster in a round of a course. */
+import { formatSourcePosition } from '../../../../src/modules/entry/index.js';
+import { createLayout, type Segment } from '../../../../src/modules/layout/index.js';
+import type { ClusterReplication } from '../../../../src/replication/index.js';
+import { FORMAT } from '../stage.js';
+import type { Host } from './host.js';
+import { isUpTo, POISON, type Written } from './site.js';
+import { HOUR_MS, type World } from './world.js';
+
+const KEYS = ['anna', 'ben', 'carla', 'dan', 'eve', 'lena'];
+const BOUNDARIES = [0x4000, 0x8000, 0xc000];
+
+export class Events {
+  constructor(
+    private readonly world: World,
+    readonly host: Host,
+  ) {}
+
+  create(name = this.#anyTopic()): void {
+    const { dice } = this.world;
+    const { site } = this.host;
+    if (site.idOf(name) !== undefined) return;
+    const hasLayout = name.startsWith('split') || (name.startsWith('mixed') && dice.oneIn(2));
+    const boundaries = dice.pick([[], [], [0x8000], [0x4000, 0x8000]]);
+    const layout = hasLayout ? createLayout({ boundaries, buckets: 1 + dice.below(2), nowMs: site.now() }) : undefined;
+    const { generation } = site.store.create(name, layout);
+    this.#tell(`creates ${name} in generation ${generation}, ${hasLayout ? `cut at [${boundaries}]` : 'plain'}`);
+    this.host.wake(name);
+  }
+
+  delete(name = this.#anyTopic()): void {
+    if (this.host.site.idOf(name) === undefined) return;
+    this.host.site.store.delete(name);
+    this.host.site.deletedAtMs.set(name, this.world.time.nowMs);
+    this.world.deleted.add(name);
+    this.#tell(`deletes ${name}`);
+    this.host.wake(name);
+  }
+
+  produce(name = this.#anyTopic(), hasPoison = false): void {
+    const { dice, time, judge } = this.world;
+    const { site, memberships } = this.host;
+    const topic = site.idOf(name);
+    if (topic === undefined) return;
+    const segment = dice.pick(site.store.factsOf(name)?.layout?.active ?? []);
+    const keys = KEYS.filter((key) => fits(key, segment) && !dice.oneIn(3));
+    if (keys.length === 0) return;
+    const number = judge.nextNumber;
+    const messages = keys.map(
+      (key, index) => `${key}=${number}${hasPoison && index === keys.length - 1 ? POISON : ''}`,
+    );
+    const segmentId = segment?.segmentId ?? 0;
+    const position = site.store.produce(name, messages.join(','), segmentId);
+    const duties = new Map(memberships.map(({ peer, dutyOfNewWrite }) => [peer, dutyOfNewWrite]));
+    const place = { origin: site, topic, segmentId, position };
+    const write: Written = { ...place, messages, number, atMs: time.nowMs, duties, skippedFor: new Set() };
+    site.writes.push(write);
+    judge.takeWrite(write);
+    this.#tell(`writes ${messages} to ${name}, segment ${segmentId}, at ${formatSourcePosition(position)}`);
+    write.wokenIn = this.host.wake(name, segmentId);
+    if (dice.oneIn(6)) judge.waits.awaitWrite(this.host, write);
+  }
+
+  producePoison(): void {
+    this.produce(this.#anyTopic(), true);
+  }
+
+  awaitOldWrite(): void {
+    const write = this.world.dice.pick(this.host.site.writes);
+    if (write !== undefined) this.world.judge.waits.awaitWrite(this.host, write);
+  }
+
+  awaitAll(): void {
+    this.world.judge.waits.awaitAll(this.host);
+  }
+
+  /** A merge happens only if each cluster asks for it. */
+  changeLayout(): void {
+    const { dice, hosts, merged } = this.world;
+    const name = this.#anyTopic();
+    const segment = dice.pick(this.host.site.store.factsOf(name)?.layout?.active ?? []);
+    if (segment === undefined) return;
+    const { segmentId, range } = segment;
+    const change = (host: Host, operation: Parameters<ClusterReplication<string>['changeLayout']>[1]) => {
+      this.world.tell(`${host.site.name} asks for ${JSON.stringify(operation)} in ${name}`);
+      this.#mayFail(host.replication?.changeLayout(name, operation));
+    };
+    const type = dice.pick(['split', 'split', 'rebucket', 'merge']);
+    if (type === 'split') change(this.host, { type, segmentId });
+    else merged.add(name);
+    if (type === 'rebucket') change(this.host, { type, segmentId, splits: BOUNDARIES.filter(() => dice.oneIn(3)) });
+    if (type !== 'merge' || range.start === 0) return;
+    for (const host of hosts) if (!dice.oneIn(8)) change(host, { type, boundary: range.start });
+  }
+
+  /** Deletes all that the replication allows. */
+  retain(): void {
+    const { site, replication } = this.host;
+    if (replication === undefined) return;
+    for (const name of this.world.topics) {
+      const topic = site.idOf(name);
+      if (topic === undefined) continue;
+      const segmentIds = site.segmentIdsOf(name);
+      for (const segmentId of segmentIds) {
+        const upTo = replication.deletableUpTo(topic, segmentId);
+        const [first] = site.store.batches(name, segmentId);
+        if (upTo === undefined || first === undefined || !isUpTo(first.position, upTo)) continue;
+        site.store.trim(name, upTo, segmentId);
+        for (const membership of this.host.memberships) membership.takeDeletion();
+        this.#tell(`deletes ${name}, segment ${segmentId}, up to ${formatSourcePosition(upTo)}, as allowed`);
+        this.world.judge.count('allowed deletions');
+      }
+      if (segmentIds.length === 1) continue;
+      const pruning = replication
+        .pruneSegments(name, () => true)
+        .then((ids) => {
+          if (ids.length === 0) return;
+          this.#tell(`has pruned the segments ${ids} of ${name}`);
+          for (const membership of this.host.memberships) membership.takePruning(name);
+          this.world.judge.count('prunings');
+        });
+      this.#mayFail(pruning);
+    }
+  }
+
+  /** Deletes the batches up to a recent write, as a limit of age or size does. */
+  deleteEarly(): void {
+    const { site } = this.host;
+    const last = this.world.dice.pick(site.writes.slice(-8));
+    if (last === undefined || !site.keeps(last)) return;
+    const { topic, segmentId, position } = last;
+    const kept = site.writes.filter((write) => write.topic.name === topic.name && site.keeps(write));
+    site.store.trim(topic.name, position, segmentId);
+    for (const write of kept) if (!site.keeps(write)) write.isDeletedEarly = true;
+    for (const membership of this.host.memberships) membership.takeDeletion();
+    this.#tell(`deletes ${topic.name}, segment ${segmentId}, up to ${formatSourcePosition(position)}, too early`);
+  }
+
+  crash(): void {
+    if (this.host.replication === undefined) return;
+    this.#tell('crashes');
+    this.host.crash();
+    if (!this.world.dice.oneIn(3)) this.start();
+  }
+
+  start(): void {
+    if (this.host.replication !== undefined) return;
+    this.#tell('starts');
+    this.host.start();
+  }
+
+  /** Returns false if the cluster has no replica. */
+  failOver(): boolean {
+    const { dice, time } = this.world;
+    const backToMs = this.host.site.failOver();
+    if (backToMs === undefined) return false;
+    this.#tell(`fails over, and loses ${(time.nowMs - backToMs) / 1000} s`);
+    for (const membership of this.host.memberships) membership.takeFailover(backToMs);
+    this.host.takeFailover();
+    if (dice.oneIn(3)) this.crash();
+    return true;
+  }
+
+  /** `nextPosition` promises nothing for a failover to a clock that was set back. */
+  moveClock(mayGoBack: boolean): void {
+    const { dice } = this.world;
+    const ms = dice.pick([dice.below(5_000), dice.below(HOUR_MS)]) * (mayGoBack && dice.oneIn(2) ? -1 : 1);
+    this.host.site.skewMs += ms;
+    this.#tell(`moves its clock by ${ms} ms`);
+  }
+
+  troubleStore(): void {
+    const { dice, time } = this.world;
+    const { site } = this.host;
+    const ms = this.#duration();
+    const untilMs = time.nowMs + ms;
+    const trouble = dice.pick(['down', 'flaky', 'flaky', 'failing', 'hanging']);
+    const topic = this.#anyTopic();
+    if (trouble === 'down') site.downUntilMs = untilMs;
+    else if (trouble === 'flaky') site.flakyUntilMs = untilMs;
+    else if (time.nowMs >= (site.broken?.untilMs ?? 0)) site.broken = { topic, untilMs, hangs: trouble === 'hanging' };
+    else return;
+    this.#tell(`has a store that is ${trouble}${trouble.endsWith('ing') ? ` in ${topic}` : ''} for ${ms} ms`);
+  }
+
+  troubleNetwork(): void {
+    const { peer, route } = this.#anyMembership();
+    const ms = this.#duration();
+    const isCut = this.world.dice.oneIn(3);
+    route[isCut ? 'cutUntilMs' : 'lossyUntilMs'] = this.world.time.nowMs + ms;
+    this.#tell(`loses ${isCut ? 'all' : 'some'} requests to ${peer.name} for ${ms} ms`);
+  }
+
+  deliverLate(): void {
+    const { peer, route } = this.#anyMembership();
+    this.#tell(`has late requests to ${peer.name}`);
+    route.deliverLate();
+  }
+
+  /** Pauses a peer or a topic, and resumes it after a while. */
+  pause(): void {
+    const { dice, time } = this.world;
+    const { peer } = this.#anyMembership();
+    const topic = dice.oneIn(2) ? undefined : this.#anyTopic();
+    const ms = this.#duration();
+    this.#tell(`pauses ${topic ?? 'all topics'} for ${peer.name} for ${ms} ms`);
+    this.#mayFail(this.host.replication?.pause(peer.name, topic));
+    time.schedule(ms, () => this.#mayFail(this.host.replication?.resume(peer.name, topic)));
+  }
+
+  resumeAll(): void {
+    const { replication } = this.host;
+    for (const { peer, state, topics } of replication?.status().peers ?? []) {
+      if (state === 'paused') this.#mayFail(replication?.resume(peer));
+      else if (topics.paused > 0) for (const name of this.world.topics) this.#mayFail(replication?.resume(peer, name));
+    }
+  }
+
+  join(membership = this.#anyMembership()): void {
+    const { replication } = this.host;
+    if (replication === undefined || membership.state !== 'out') return;
+    const startAt = this.world.dice.pick(['earliest', 'latest'] as const);
+    this.#tell(`adds ${membership.peer.name} at the ${startAt} message`);
+    membership.join(replication, startAt);
+  }
+
+  leave(): void {
+    const { replication } = this.host;
+    const membership = this.#anyMembership();
+    if (replication === undefined || !membership.mayLeave) return;
+    this.#tell(`removes ${membership.peer.name}`);
+    membership.leave(replication);
+  }
+
+  changeStrictness(): void {
+    const { site } = this.host;
+    site.isStrict = !site.isStrict;
+    this.#tell(site.isStrict ? 'rejects poison' : 'accepts poison');
+  }
+
+  skipBlocked(): void {
+    const { replication } = this.host;
+    for (const batch of replication?.status().peers.flatMap(({ blocked }) => blocked) ?? []) {
+      this.#tell(`skips ${batch.position} of ${batch.topic.name} for ${batch.peer}`);
+      this.world.judge.takeSkip(this.host, batch);
+      this.#mayFail(replication?.skip(batch));
+    }
+  }
+
+  /** Most events meet in a few topics. */
+  #anyTopic(): string {
+    const { dice, topics } = this.world;
+    return dice.pick(dice.oneIn(4) ? topics : topics.slice(0, 3)) as string;
+  }
+
+  #anyMembership() {
+    return this.world.dice.pick(this.host.memberships) as Host['memberships'][number];
+  }
+
+  #duration(): number {
+    return this.world.dice.ms(this.world.dice.oneIn(8) ? 100_000 : 8_000);
+  }
+
+  #mayFail(call: Promise<unknown> | undefined): void {
+    call?.catch((error: Error) => this.world.judge.takeFailedCall(this.host, error));
+  }
+
+  #tell(event: string): void {
+    this.world.tell(`${this.host.site.name} ${event}`);
+  }
+}
+
+function fits(key: string, segment: Segment | undefined): boolean {
+  const { start = 0, end = Infinity } = segment?.range ?? {};
+  return FORMAT.decode(key).every(({ segmentHash = 0 }) => start <= segmentHash && segmentHash <= end);
+}

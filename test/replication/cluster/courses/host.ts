@@ -1,0 +1,99 @@
+/** The processes of one cluster in a random course: the one that replicates, with default options, and one that only receives. */
+import {
+  type ClusterReplication,
+  type ClusterReport,
+  createReceiver,
+  type Receive,
+  type replicateCluster,
+} from '../../../../src/replication/index.js';
+import type { Time } from '../../send-queue/loop/stage.js';
+import { FORMAT, type Message } from '../stage.js';
+import type { Dice } from './dice.js';
+import type { Membership } from './membership.js';
+import { INJECTED, type Site } from './site.js';
+
+export type Replicate = typeof replicateCluster<string, Message>;
+
+export interface Listener {
+  takeReport(host: Host, report: ClusterReport): void;
+  complain(complaint: string): void;
+}
+
+export class Host {
+  readonly memberships: Membership[] = [];
+  /** Undefined after a crash. */
+  replication: ClusterReplication<string> | undefined;
+  startedAtMs = 0;
+  crashedAtMs: number | undefined;
+  hasSecondProcess = false;
+  forgetsToWake = false;
+  #signal = { aborted: false };
+  readonly #receiver: Receive<string>;
+
+  constructor(
+    readonly site: Site,
+    private readonly parts: { time: Time; dice: Dice; replicate: Replicate; listener: Listener },
+  ) {
+    this.#receiver = createReceiver(site.store, { cluster: site.name, now: site.now });
+  }
+
+  readonly receive: Receive<string> = async (request) => {
+    const { replication, hasSecondProcess } = this;
+    if (hasSecondProcess && (replication === undefined || this.parts.dice.oneIn(3))) return this.#receiver(request);
+    if (replication === undefined) throw new Error(INJECTED);
+    return replication.receive(request);
+  };
+
+  start(): ClusterReplication<string> {
+    const { site, memberships } = this;
+    const { time, replicate, listener } = this.parts;
+    const peers = memberships.flatMap(({ peer, given }) => (given === undefined ? [] : [[peer.name, given] as const]));
+    this.#signal = { aborted: false };
+    const replication = replicate(site.store, Object.fromEntries(peers), {
+      cluster: site.name,
+      format: FORMAT,
+      wait: time.wait,
+      now: site.now,
+      onError: (report) => listener.takeReport(this, report),
+      signal: this.#signal,
+    });
+    replication.done.catch((error: Error) => listener.complain(`${site.name} has ended: ${error.stack}`));
+    this.replication = replication;
+    this.startedAtMs = time.nowMs;
+    for (const membership of memberships) membership.finishChange(replication);
+    return replication;
+  }
+
+  crash(): void {
+    this.#signal.aborted = true;
+    this.replication = undefined;
+    this.crashedAtMs = this.parts.time.nowMs;
+    for (const membership of this.memberships) membership.takeCrash();
+  }
+
+  /** A process that has ended before a failover cannot store a join again, and neither can a successor that has not read that join yet. */
+  takeFailover(): void {
+    const { replication } = this;
+    for (const membership of this.memberships) {
+      if (replication === undefined) membership.takeCrash();
+      else if (membership.state === 'in' && !this.#knowsJoin(replication, membership)) {
+        membership.takeCrash();
+        membership.finishChange(replication);
+      }
+    }
+  }
+
+  /** Returns the replication that was woken. */
+  wake(topic: string, segmentId?: number): ClusterReplication<string> | undefined {
+    if (this.forgetsToWake && this.parts.dice.oneIn(2)) return undefined;
+    this.replication?.wake(topic, segmentId);
+    return this.replication;
+  }
+
+  /** A process counts the topics of a peer once it has read the join and its starting points. */
+  #knowsJoin(replication: ClusterReplication<string>, { peer, joinedAtMs = 0 }: Membership): boolean {
+    if (this.crashedAtMs === undefined || this.crashedAtMs < joinedAtMs) return true;
+    const topics = replication.status().peers.find((one) => one.peer === peer.name)?.topics ?? {};
+    return Object.values(topics).some((count) => count !== 0);
+  }
+}

@@ -1,0 +1,100 @@
+/** Decides whether a report is true at its moment, and keeps the reports of losses. */
+import { formatSourcePosition, parseSourcePosition } from '../../../../src/modules/entry/index.js';
+import type { ClusterReport } from '../../../../src/replication/index.js';
+import type { Host } from './host.js';
+import { INJECTED, isUpTo, POISON, type Site, type Written } from './site.js';
+import type { World } from './world.js';
+
+/** A copy can arrive between the answer on which a report rests and that report. */
+const VIEW_AGE_MS = 3_000;
+
+export class Reports {
+  readonly #losses: { readonly site: Site; readonly report: ClusterReport; readonly writes: number }[] = [];
+
+  constructor(private readonly world: World) {}
+
+  /** Returns false for a false report. */
+  take(host: Host, report: ClusterReport): boolean {
+    const { site } = host;
+    const { judge, deleted, merged } = this.world;
+    const { code, topic = '', message } = report;
+    const peer = () => judge.siteOf(report.peer);
+    const writes = () => judge.written.filter((write) => write.origin === site && write.topic.name === topic);
+    switch (code) {
+      case 'trimmed':
+        this.#losses.push({ site, report, writes: judge.written.length });
+        if (this.#isDoubtOfRejoin(host, report)) return true;
+        return writes().some((write) => covers(report, write) && this.#isLoss(write, peer(), report));
+      case 'restored':
+        return peer().undoneArrivals.some((one) => one.topic.name === topic && one.batch.origin === site.name);
+      case 'sourceRestored':
+        return site.failedOverAtMs !== undefined;
+      case 'blocked':
+        return writes().some(({ position, messages }) => {
+          return formatSourcePosition(position) === report.upTo && messages.join().includes(POISON);
+        });
+      case 'topicWaits':
+        return deleted.has(topic) || peer().failedOverAtMs !== undefined;
+      case 'mergeDropped':
+        return merged.has(topic);
+      case 'unreachable':
+        return this.#hasHadTrouble(host, peer());
+      case 'callFailed':
+        if (message.includes('an earlier call of the peer')) return peer().isSlow || peer().broken?.hangs === true;
+        return message.includes(INJECTED) || this.#isOfProcess(report);
+      case 'callOverdue':
+        return this.world.hosts.some((one) => one.site.broken?.hangs);
+      default:
+        return false;
+    }
+  }
+
+  hasLoss(site: Site): boolean {
+    return this.#losses.some((loss) => loss.site === site);
+  }
+
+  namesLoss(write: Written, peer: Site): boolean {
+    return this.#losses.some(({ site, report, writes }) => {
+      return site === write.origin && report.peer === peer.name && write.number < writes && covers(report, write);
+    });
+  }
+
+  #isLoss(write: Written, peer: Site, { message }: ClusterReport): boolean {
+    if (write.duties.get(peer) === 'excluded') return false;
+    if (!write.isDeletedEarly && (write.isUndone || write.origin.keeps(write))) return false;
+    const viewMs = this.world.time.nowMs - VIEW_AGE_MS;
+    if (write.messages.some((one) => (peer.arrived.get(one)?.atMs ?? Infinity) >= viewMs)) return true;
+    // A doubt is right only if the host has deleted a batch there too early, or while the peer was no member.
+    const isUnreleased = write.isDeletedEarly === true || write.duties.get(peer) === 'optional';
+    return isUnreleased && message.includes('can be missing');
+  }
+
+  /** No record shows what a segment had that was pruned while the peer was no member. */
+  #isDoubtOfRejoin({ memberships }: Host, { peer, topic = '', message }: ClusterReport): boolean {
+    const wasPruned = memberships.some((one) => one.peer.name === peer && one.prunedWithout.has(topic));
+    return wasPruned && /pruned an ancestor.*can be missing/.test(message);
+  }
+
+  #hasHadTrouble({ memberships, startedAtMs }: Host, peer: Site): boolean {
+    const route = memberships.find((one) => one.peer === peer)?.route;
+    const host = this.world.hosts.find(({ site }) => site === peer);
+    const wasDown =
+      host?.replication === undefined || host.crashedAtMs !== undefined || host.startedAtMs >= startedAtMs;
+    return wasDown || Math.max(peer.troubledUntilMs, route?.cutUntilMs ?? 0, route?.lossyUntilMs ?? 0) > 0;
+  }
+
+  /** The request has reached a process of the peer that has ended, or that only receives. */
+  #isOfProcess({ peer, message }: ClusterReport): boolean {
+    const host = this.world.hosts.find(({ site }) => site.name === peer);
+    if (message.includes('the replication has ended')) return host?.crashedAtMs !== undefined;
+    return host?.hasSecondProcess === true && message.includes('exchange');
+  }
+}
+
+/** A report about pruned ancestors names a segment that the source still has, and no range. */
+function covers(report: ClusterReport, { topic, segmentId, position }: Written): boolean {
+  if (report.topic !== topic.name) return false;
+  if (/pruned (an ancestor|that segment)/.test(report.message)) return segmentId < (report.segmentId as number);
+  const [after, upTo] = [report.after, report.upTo].map((text) => (text ? parseSourcePosition(text) : undefined));
+  return segmentId === report.segmentId && !isUpTo(position, after) && (upTo === undefined || isUpTo(position, upTo));
+}

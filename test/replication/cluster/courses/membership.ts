@@ -1,0 +1,132 @@
+/** Whether one cluster is a peer of another, as the operator knows it. That decides which batches the peer must get. */
+import type { ClusterReplication, Peer } from '../../../../src/replication/index.js';
+import type { Time } from '../../send-queue/loop/stage.js';
+import type { Route } from './route.js';
+import type { Duty, Site, Written } from './site.js';
+
+/** A process stores a join again that a failover has undone. It has this long, once its store works. */
+const REPAIR_MS = 30_000;
+
+export class Membership {
+  state: 'out' | 'joining' | 'in' | 'leaving';
+  joinedAtMs: number | undefined;
+  /** The topics in which a segment was pruned without regard to this peer, after it had left. */
+  readonly prunedWithout = new Set<string>();
+  /** The peer has no claim to a batch that was deleted before its join, although a failover can bring that batch back. */
+  readonly #deletedBeforeJoin = new Set<Written>();
+  #startAt: 'earliest' | 'latest' = 'earliest';
+  #hasLeft = false;
+  /** A pair joins at most once after the first start. */
+  #hasJoinedLate = false;
+  /** A failover can have made the peer a member again. */
+  #isRemovalInDoubt = false;
+  #undone: { readonly firstAtMs: number; readonly lastAtMs: number } | undefined;
+
+  constructor(
+    readonly source: Site,
+    readonly peer: Site,
+    readonly route: Route,
+    private readonly time: Time,
+    isGiven: boolean,
+  ) {
+    this.state = isGiven ? 'joining' : 'out';
+  }
+
+  get mayLeave(): boolean {
+    return this.state === 'in' && !this.#hasJoinedLate;
+  }
+
+  /** What the configuration of the source says of this peer. */
+  get given(): Peer<string> | undefined {
+    const isGiven = this.state === 'in' || this.state === 'joining';
+    return isGiven ? { send: this.route.send, startAt: this.#startAt } : undefined;
+  }
+
+  get dutyOfNewWrite(): Duty {
+    if (this.state === 'in') return 'required';
+    return this.state === 'out' && !this.#isRemovalInDoubt ? 'excluded' : 'optional';
+  }
+
+  join(replication: ClusterReplication<string>, startAt: 'earliest' | 'latest'): void {
+    this.state = 'joining';
+    this.#startAt = startAt;
+    this.#hasJoinedLate = true;
+    // The batches of a deleted topic do not exist at the join, although a failover can bring them back.
+    this.#change('excluded', 'optional', ({ topic }) => startAt === 'earliest' || !this.source.hasTopic(topic));
+    this.finishChange(replication);
+  }
+
+  leave(replication: ClusterReplication<string>): void {
+    this.state = 'leaving';
+    this.#undone = undefined;
+    this.#hasLeft = true;
+    this.#change('required', 'optional');
+    this.finishChange(replication);
+  }
+
+  /** The operator repeats a call that a crash has interrupted. */
+  finishChange(replication: ClusterReplication<string>): void {
+    const { given, peer } = this;
+    const crashed = () => undefined;
+    if (this.state === 'joining' && given !== undefined) {
+      replication.addPeer(peer.name, given).then(() => this.#takeJoin(), crashed);
+    } else if (this.state === 'leaving') {
+      const takeRemoval = () => {
+        this.state = 'out';
+      };
+      // A failover can have removed each trace of the peer.
+      const takeError = ({ message }: Error) => message.includes('must be one of the peers') && takeRemoval();
+      replication.removePeer(peer.name).then(takeRemoval, takeError);
+    }
+  }
+
+  takeDeletion(): void {
+    if (this.state === 'in') return;
+    for (const write of this.source.writes) if (!this.source.keeps(write)) this.#deletedBeforeJoin.add(write);
+  }
+
+  takePruning(topic: string): void {
+    this.takeDeletion();
+    if (this.#hasLeft && this.state !== 'in') this.prunedWithout.add(topic);
+  }
+
+  takeFailover(backToMs: number): void {
+    const { nowMs } = this.time;
+    if (this.#hasLeft) {
+      this.#isRemovalInDoubt = true;
+      this.#change('excluded', 'optional');
+    }
+    if (this.state === 'joining' || backToMs <= this.#storedAtMs) {
+      this.#undone = { firstAtMs: this.#undone?.firstAtMs ?? nowMs, lastAtMs: nowMs };
+    }
+  }
+
+  /** If neither the store nor a process knows of a join, the next process joins anew. */
+  takeCrash(): void {
+    const undone = this.#undone;
+    if (undone === undefined || this.given === undefined || this.time.nowMs > this.#storedAtMs) return;
+    this.state = 'joining';
+    this.#change('required', 'optional', ({ atMs }) => this.#startAt === 'earliest' || atMs >= undone.firstAtMs);
+  }
+
+  /** From then on, the store has the join. */
+  get #storedAtMs(): number {
+    const repairedAtMs = this.#undone && Math.max(this.#undone.lastAtMs, this.source.troubledUntilMs) + REPAIR_MS;
+    return Math.max(this.joinedAtMs ?? 0, repairedAtMs ?? 0);
+  }
+
+  #takeJoin(): void {
+    const { source } = this;
+    this.state = 'in';
+    this.joinedAtMs = this.time.nowMs;
+    const isOwed = (write: Written) => source.keeps(write) && !this.#deletedBeforeJoin.has(write);
+    if (this.#startAt === 'earliest') this.#change('optional', 'required', isOwed);
+    else this.#change('excluded', 'optional', ({ topic }) => !source.hasTopic(topic));
+  }
+
+  #change(from: Duty, to: Duty, applies: (write: Written) => boolean = () => true): void {
+    for (const write of this.source.writes) {
+      if (write.duties.get(this.peer) === from && applies(write)) write.duties.set(this.peer, to);
+    }
+  }
+}

@@ -1,0 +1,188 @@
+/** The store of one cluster in a random course, with its faults, its replicas and a record of all that it has stored. */
+import { comparePositions, type SourcePosition } from '../../../../src/modules/dedup-keys/index.js';
+import type { Segment } from '../../../../src/modules/layout/index.js';
+import type { TopicId } from '../../../../src/replication/index.js';
+import type { Time } from '../../send-queue/loop/stage.js';
+import { type Call, type MemoryBatch, MemoryStore, type MemoryStoreOptions, type Snapshot } from '../memory-store.js';
+import type { Dice } from './dice.js';
+
+/** Each failure that a course causes has this text. */
+export const INJECTED = 'a fault of the course';
+/** A message with this mark is rejected by a strict cluster. */
+export const POISON = '!';
+/** The default of `maxReplicaLagMs`. */
+const REPLICA_LAG_MS = 60_000;
+
+/** A peer must get a batch, must not get it, or may get it because the batch was written while the peer joined or left. */
+export type Duty = 'required' | 'excluded' | 'optional';
+
+/** A batch of a local producer. */
+export interface Written {
+  readonly origin: Site;
+  readonly topic: TopicId;
+  readonly segmentId: number;
+  readonly position: SourcePosition;
+  readonly messages: readonly string[];
+  /** It rises with each write of the course. */
+  readonly number: number;
+  readonly atMs: number;
+  readonly duties: Map<Site, Duty>;
+  readonly skippedFor: Set<Site>;
+  /** The replication that was told of the write by `wake`. */
+  wokenIn?: object | undefined;
+  isDeletedEarly?: boolean;
+  /** A failover of its own cluster has removed it. */
+  isUndone?: boolean;
+}
+
+/** A batch from another cluster. */
+export interface Arrival {
+  readonly topic: TopicId;
+  /** Undefined in a topic without a layout. */
+  readonly segment: Segment | undefined;
+  readonly batch: MemoryBatch<string>;
+  readonly atMs: number;
+}
+
+interface Replica {
+  readonly atMs: number;
+  readonly snapshot: Snapshot<string>;
+  readonly writes: number;
+  readonly arrivals: number;
+}
+
+export const isUpTo = (position: SourcePosition, limit: SourcePosition | undefined): boolean =>
+  limit !== undefined && comparePositions(position, limit) <= 0;
+
+export class Site {
+  readonly store: MemoryStore<string>;
+  /** Neither list forgets a batch that is deleted. Both lose what a failover undoes. */
+  readonly writes: Written[] = [];
+  readonly arrivals: Arrival[] = [];
+  readonly undoneArrivals: Arrival[] = [];
+  /** The messages of `arrivals`. */
+  readonly arrived = new Map<string, Arrival>();
+  /** The last failover that has removed each message. */
+  readonly #undoneAtMs = new Map<string, number>();
+  /** The last deletion of each name, also if a failover has undone it. */
+  readonly deletedAtMs = new Map<string, number>();
+  failedOverAtMs: number | undefined;
+  skewMs = 0;
+  isStrict = false;
+  isSlow = false;
+  /** Until then, all calls fail, some calls fail, or the calls for one topic fail or hang. */
+  downUntilMs = 0;
+  flakyUntilMs = 0;
+  broken: { readonly topic: string; readonly untilMs: number; readonly hangs: boolean } | undefined;
+  #replicas: Replica[] = [];
+  readonly #seen = new WeakSet<MemoryBatch<string>>();
+
+  constructor(
+    readonly name: string,
+    private readonly time: Time,
+    private readonly dice: Dice,
+    options: MemoryStoreOptions<string>,
+  ) {
+    this.store = new MemoryStore({ ...options, now: this.now });
+    this.store.before = (call, topic) => this.#before(call, topic);
+    this.store.reasonToReject = (batch) => (this.isStrict && batch.includes(POISON) ? 'it has poison' : undefined);
+  }
+
+  readonly now = () => this.time.nowMs + this.skewMs;
+
+  /** The end of the last fault of this store. */
+  get troubledUntilMs(): number {
+    return Math.max(this.downUntilMs, this.flakyUntilMs, this.broken?.untilMs ?? 0);
+  }
+
+  /** Returns undefined if the topic does not exist. */
+  idOf(name: string): TopicId | undefined {
+    const facts = this.store.factsOf(name);
+    return facts?.exists ? { name, generation: facts.generation } : undefined;
+  }
+
+  hasTopic({ name, generation }: TopicId): boolean {
+    return this.idOf(name)?.generation === generation;
+  }
+
+  segmentIdsOf(name: string): number[] {
+    return [...(this.store.factsOf(name)?.layout?.segments.keys() ?? [0])];
+  }
+
+  /** True if the store still has this batch of its own. */
+  keeps({ topic, segmentId, messages }: Written): boolean {
+    return this.store.data(topic.name, segmentId).includes(messages.join(','));
+  }
+
+  hasCopyOf({ messages }: Written): boolean {
+    return messages.every((message) => this.arrived.has(message));
+  }
+
+  /** True if the store has had each message at some moment since that time. */
+  hasHadCopyOf({ messages }: Written, sinceMs: number): boolean {
+    return messages.every((message) => this.arrived.has(message) || (this.#undoneAtMs.get(message) ?? 0) >= sinceMs);
+  }
+
+  keepReplica(): void {
+    const { store, writes, arrivals, time } = this;
+    const replica = { atMs: time.nowMs, snapshot: store.snapshot(), writes: writes.length, arrivals: arrivals.length };
+    this.#replicas.push(replica);
+  }
+
+  /** Returns the moment to which the store has gone back, or undefined if each replica lags too far. */
+  failOver(): number | undefined {
+    const { nowMs } = this.time;
+    const usable = this.#replicas.filter(({ atMs }) => nowMs - atMs < REPLICA_LAG_MS);
+    const replica = this.dice.pick(this.dice.oneIn(2) ? usable : usable.slice(-2));
+    if (replica === undefined) return undefined;
+    this.#replicas = usable.slice(0, usable.indexOf(replica) + 1);
+    this.store.restore(replica.snapshot);
+    for (const write of this.writes.splice(replica.writes)) write.isUndone = true;
+    for (const arrival of this.arrivals.splice(replica.arrivals)) {
+      this.undoneArrivals.push(arrival);
+      for (const message of arrival.batch.data.split(',')) {
+        this.arrived.delete(message);
+        this.#undoneAtMs.set(message, nowMs);
+      }
+    }
+    this.failedOverAtMs = nowMs;
+    this.downUntilMs = Math.max(this.downUntilMs, nowMs + this.dice.ms(700));
+    return replica.atMs;
+  }
+
+  endFaults(): void {
+    const { nowMs } = this.time;
+    this.downUntilMs = Math.min(this.downUntilMs, nowMs);
+    this.flakyUntilMs = Math.min(this.flakyUntilMs, nowMs);
+    this.broken &&= { ...this.broken, untilMs: Math.min(this.broken.untilMs, nowMs) };
+  }
+
+  #before(call: Call, topic: string | undefined): Promise<void> | undefined {
+    const { dice, time, broken } = this;
+    const { nowMs } = time;
+    if (call === 'committed' && topic !== undefined) this.#takeArrivals(topic);
+    if (nowMs < this.downUntilMs || (nowMs < this.flakyUntilMs && dice.oneIn(12))) throw new Error(INJECTED);
+    if (broken !== undefined && broken.topic === topic && nowMs < broken.untilMs) {
+      if (!broken.hangs) throw new Error(INJECTED);
+      return time.wait(broken.untilMs - nowMs);
+    }
+    return this.isSlow && dice.oneIn(4) ? time.wait(dice.ms(120)) : undefined;
+  }
+
+  #takeArrivals(name: string): void {
+    const topic = this.idOf(name);
+    if (topic === undefined) return;
+    for (const segmentId of this.segmentIdsOf(name)) {
+      for (const batch of this.store.batches(name, segmentId)) {
+        if (!batch.isCopy || this.#seen.has(batch)) continue;
+        this.#seen.add(batch);
+        const segment = this.store.factsOf(name)?.layout?.segments.get(segmentId);
+        const arrival = { topic, segment, batch, atMs: this.time.nowMs };
+        this.arrivals.push(arrival);
+        for (const message of batch.data.split(',')) {
+          if (!this.arrived.has(message)) this.arrived.set(message, arrival);
+        }
+      }
+    }
+  }
+}
