@@ -14,7 +14,10 @@ import type * as Tested from './tested.js';
 export type Build = typeof Tested;
 
 export interface Module {
-  /** Patterns of paths in `src/modules`. Code that only reads or writes bytes is no decision. */
+  /**
+   * Patterns of paths in `src/modules`, where `forwarding` stands for `src/forwarding/core`.
+   * Code that only reads or writes bytes is no decision.
+   */
   readonly files: RegExp;
   readonly operations: readonly Operation[];
   laws(build: Build, test: RegisterTest): void;

@@ -2,13 +2,17 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join, relative, sep } from 'node:path';
+import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Instrumenter } from '@stryker-mutator/instrumenter';
 import { build, type Plugin } from 'esbuild';
 import type { Build } from './modules.js';
 
-const FOLDER = fileURLToPath(new URL('../../src/modules', import.meta.url));
+/** The folders of the code, each with the prefix that its files have in the patterns. */
+const FOLDERS = [
+  ['', fileURLToPath(new URL('../../src/modules', import.meta.url))],
+  ['forwarding/', fileURLToPath(new URL('../../src/forwarding/core', import.meta.url))],
+] as const;
 const ENTRY = fileURLToPath(new URL('tested.ts', import.meta.url));
 
 export interface Mutant {
@@ -33,21 +37,26 @@ export interface Mutants {
 }
 
 export async function mutantsOf(pattern: RegExp): Promise<Mutants> {
-  const sources = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' })
-    .filter((file) => file.endsWith('.ts') && pattern.test(file.replaceAll(sep, '/')))
-    .sort()
-    .map((file) => ({ name: join(FOLDER, file), content: readFileSync(join(FOLDER, file), 'utf8'), mutate: true }));
+  const sources = FOLDERS.flatMap(([prefix, folder]) =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((path) => ({
+      file: prefix + path.replaceAll(sep, '/'),
+      name: join(folder, path),
+    })),
+  )
+    .filter(({ file }) => file.endsWith('.ts') && pattern.test(file))
+    .sort((a, b) => (a.file < b.file ? -1 : 1))
+    .map((source) => ({ ...source, content: readFileSync(source.name, 'utf8'), mutate: true }));
   const silent = new Proxy({}, { get: () => () => false }) as ConstructorParameters<typeof Instrumenter>[0];
   const options = { plugins: null, excludedMutations: [], ignorers: [], legacyDecorators: false };
   const { files, mutants } = await new Instrumenter(silent).instrument(sources, options);
   const bundle = new Function('module', 'require', 'ACTIVE', 'REACH', await bundleOf(files));
 
   const all = mutants.map(({ id, fileName, location: { start, end }, replacement }): Mutant => {
-    const lines = (sources.find(({ name }) => name === fileName)?.content ?? '').split('\n');
+    const { file, content = '' } = sources.find(({ name }) => name === fileName) ?? {};
+    const lines = content.split('\n');
     const text = lines.slice(start.line, end.line + 1).join('\n');
     const original = text.slice(start.column, text.length - (lines[end.line]?.length ?? 0) + end.column);
     const change = `${original}  ->  ${replacement}`.replace(/\s*\n\s*/g, ' ');
-    const file = relative(FOLDER, fileName).replaceAll(sep, '/');
     const rank = createHash('sha256').update(`${file} ${lines[start.line]} ${start.column} ${change}`).digest('hex');
     return { id: Number(id), place: `${file}:${start.line + 1}`, change, rank };
   });

@@ -7,6 +7,8 @@ const SOURCES: Readonly<Record<string, string>> = {
   'adapters/pulsar': 'pulsar/adapter',
   cli: 'pulsar/cli',
   'modules/send-queue': 'replication/send-queue',
+  'modules/forwarding': 'forwarding/core',
+  'adapters/kafka': 'forwarding/kafka',
 };
 
 /**

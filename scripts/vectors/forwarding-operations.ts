@@ -10,7 +10,7 @@ import {
   type SourceWindow,
   type SpanOffer,
 } from 'isthmus/forwarding';
-import { offersOf, targetsOf } from '../../src/modules/forwarding/internal.js';
+import { offersOf, targetsOf } from '../../src/forwarding/core/internal.js';
 
 export interface RecordJson {
   readonly hash?: number | undefined;

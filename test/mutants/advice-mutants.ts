@@ -4,25 +4,25 @@ import type { TestedMutant } from './mutants.js';
 export const ADVICE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'advice: lost progress is answered by emptying the tables',
-    file: 'adapters/postgres/destination/lost-progress.ts',
+    file: 'forwarding/postgres/lost-progress.ts',
     from: 'keep the rows and continue from known offsets',
     to: 'empty your tables',
-    test: 'adapters/postgres/lost-progress.test.ts',
+    test: 'forwarding/postgres/lost-progress.test.ts',
   },
   {
     what: 'advice: a topic with offsets in from is told to set an option that is refused beside them',
-    file: 'adapters/kafka/decide/identity.ts',
+    file: 'forwarding/kafka/decide/identity.ts',
     from: 'settings.fromOffsets.size === 0',
     to: 'true',
-    test: 'adapters/kafka/identity.test.ts',
+    test: 'forwarding/kafka/identity.test.ts',
     title: 'a stop names newIdIsNewTopic',
   },
   {
     what: 'advice: the entries of a stop replace the other entries of restartAt',
-    file: 'adapters/kafka/decide/reports.ts',
+    file: 'forwarding/kafka/decide/reports.ts',
     from: 'with these entries added to restartAt',
     to: 'with restartAt',
-    test: 'adapters/kafka/identity.test.ts',
+    test: 'forwarding/kafka/identity.test.ts',
     title: 'a stop names newIdIsNewTopic',
   },
 ];

@@ -580,10 +580,10 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'mended: a restore during the opening looks like added partitions',
-    file: 'modules/forwarding/placing/route.ts',
+    file: 'forwarding/core/placing/route.ts',
     from: '...(isByKey && { isByKey }),',
     to: '',
-    test: 'modules/forwarding/log-changes.test.ts',
+    test: 'forwarding/core/log-changes.test.ts',
     title: 'between the openings',
   },
   {

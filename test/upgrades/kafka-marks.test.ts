@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { RELEASES } from '../../scripts/releases.js';
-import { settingsOf } from '../../src/adapters/kafka/decide/options.js';
-import { IdentityCheck } from '../../src/adapters/kafka/identity-check.js';
-import { newReporter, newStore } from '../adapters/kafka/store.js';
+import { settingsOf } from '../../src/forwarding/kafka/decide/options.js';
+import { IdentityCheck } from '../../src/forwarding/kafka/identity-check.js';
+import { newReporter, newStore } from '../forwarding/kafka/store.js';
 import { KAFKA_TOPICS } from './sample-values.js';
 
 const { original, mirror } = KAFKA_TOPICS;

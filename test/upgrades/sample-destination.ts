@@ -3,7 +3,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import type { openPostgresDestination } from 'isthmus/adapters/postgres';
 import type { forwardTopic, TopicShard } from 'isthmus/forwarding';
 import type pg from 'pg';
-import type * as Positions from '../../src/adapters/kafka/decide/positions.js';
+import type * as Positions from '../../src/forwarding/kafka/decide/positions.js';
 
 interface Sdk extends Pick<typeof Positions, 'hashOf' | 'positionAt' | 'sourceOf'> {
   readonly forwardTopic: typeof forwardTopic;

@@ -4,9 +4,14 @@
  *
  * @packageDocumentation
  */
-export { binaryArray } from './binary-array.js';
-export { openPostgresDestination } from './destination/open.js';
-export type { PostgresDestinationOptions, PostgresPool, PostgresSource, StoredShard } from './destination/options.js';
+export { binaryArray } from '../../forwarding/postgres/binary-array.js';
+export { openPostgresDestination } from '../../forwarding/postgres/open.js';
+export type {
+  PostgresDestinationOptions,
+  PostgresPool,
+  PostgresSource,
+  StoredShard,
+} from '../../forwarding/postgres/options.js';
 export {
   openPostgresStorage,
   type PostgresPoolOptions,

@@ -1,6 +1,7 @@
 /** Reads a log under test as the loops of forwarding do, and checks the form of each result. */
+
+import type { TopicShard } from '../../forwarding/core/index.js';
 import { messageOf, show } from '../../modules/errors.js';
-import type { TopicShard } from '../../modules/forwarding/index.js';
 import { check, checkEqual, pause } from '../suite/index.js';
 
 export type Log<Item> = TopicShard<Item, Iterable<Item>>;

@@ -1,5 +1,5 @@
 /** The setup of the suite for the reader of a log, and what its tests share. */
-import type { TopicShard } from '../../modules/forwarding/index.js';
+import type { TopicShard } from '../../forwarding/core/index.js';
 import type { StepSetup } from '../steps.js';
 import { type RegisterTest, type SuiteSetup, testsOf, type Work } from '../suite/index.js';
 import { type Log, Reading } from './log-reading.js';

@@ -1,6 +1,7 @@
 /** The acceptance suite for a store of spans. */
+
+import { forwardLog, type SpanDestination, type TopicDestination } from '../../forwarding/core/index.js';
 import { messageOf } from '../../modules/errors.js';
-import { forwardLog, type SpanDestination, type TopicDestination } from '../../modules/forwarding/index.js';
 import { checkEqual, needed, pause, type RegisterTest, skip } from '../suite/index.js';
 import { commonTests } from './common-tests.js';
 import { insist, type SpanTests, spanTrialsOf } from './span-trial.js';

@@ -1,7 +1,8 @@
 /** Lets the tests of spans run on `storeSpan`, on `storeSpans`, or on both in turn. */
+
+import type { SpanDestination, SpanOffer, TopicDestination } from '../../forwarding/core/index.js';
+import { divide } from '../../forwarding/core/internal.js';
 import { show } from '../../modules/errors.js';
-import type { SpanDestination, SpanOffer, TopicDestination } from '../../modules/forwarding/index.js';
-import { divide } from '../../modules/forwarding/internal.js';
 import { check, type RegisterTest, skip, testsOf } from '../suite/index.js';
 import { ATTEMPTS, type Protocol, type SetupOf, Trial, type TrialTests } from './trial.js';
 

@@ -1,6 +1,6 @@
 /** The acceptance suite for a store of numbered batches. */
-import type { BatchOffer, Destination } from '../../modules/forwarding/index.js';
-import { offersOf } from '../../modules/forwarding/internal.js';
+import type { BatchOffer, Destination } from '../../forwarding/core/index.js';
+import { offersOf } from '../../forwarding/core/internal.js';
 import { checkEqual, needed, type RegisterTest } from '../suite/index.js';
 import { commonTests } from './common-tests.js';
 import { type ForwardingStoreSetup, RECORDS, trialsOf } from './trial.js';

@@ -1,5 +1,5 @@
 /** The tests of `storeSpans`: offers that share a transaction, questions, and parents before their children. */
-import type { SpanOffer } from '../../modules/forwarding/index.js';
+import type { SpanOffer } from '../../forwarding/core/index.js';
 import { failEachStep } from '../steps.js';
 import { check, checkEqual, needed, rejects } from '../suite/index.js';
 import { MANY_SOURCES } from './common-tests.js';

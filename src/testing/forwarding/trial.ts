@@ -1,6 +1,6 @@
 /** Sends batches to a store under test, as numbered batches or as spans, and compares its segments with them. */
-import type { Destination } from '../../modules/forwarding/index.js';
-import { type Target, type Targets, targetsOf } from '../../modules/forwarding/internal.js';
+import type { Destination } from '../../forwarding/core/index.js';
+import { type Target, type Targets, targetsOf } from '../../forwarding/core/internal.js';
 import { contains } from '../../modules/ring/index.js';
 import type { StepSetup } from '../steps.js';
 import {

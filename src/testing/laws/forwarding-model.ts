@@ -14,7 +14,7 @@ import type {
   SpanDestination,
   SpanOffer,
   TopicDestination,
-} from '../../modules/forwarding/index.js';
+} from '../../forwarding/core/index.js';
 import { contains, cutRange, equalRanges, FULL_RANGE, type HashRange, overlaps } from '../../modules/ring/index.js';
 import { check, checkEqual, needed } from '../suite/index.js';
 

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import type { SourceBatch } from '../../modules/forwarding/index.js';
+import type { SourceBatch } from '../../forwarding/core/index.js';
 import { contains, FULL_RANGE, type HashRange } from '../../modules/ring/index.js';
 import { check, checkEqual, type RegisterTest } from '../suite/index.js';
 import { batchWindowLaws } from './batch-windows.js';

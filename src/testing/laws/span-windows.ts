@@ -1,6 +1,6 @@
 /** The laws of `admitSpan` and `admitSpans` alone. They compare each answer with a model that has a position for each hash. */
 import * as fc from 'fast-check';
-import type { SpanOffer } from '../../modules/forwarding/index.js';
+import type { SpanOffer } from '../../forwarding/core/index.js';
 import { contains, FULL_RANGE, type HashRange, overlaps } from '../../modules/ring/index.js';
 import { check, checkEqual, needed } from '../suite/index.js';
 import { BOUNDARIES, type Forwarding, HASHES, type Item, Store } from './forwarding-model.js';

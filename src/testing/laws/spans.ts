@@ -1,6 +1,6 @@
 /** The laws of `forwardLog` and `admitSpan`. */
 import * as fc from 'fast-check';
-import type { SourceLog } from '../../modules/forwarding/index.js';
+import type { SourceLog } from '../../forwarding/core/index.js';
 import { contains, FULL_RANGE } from '../../modules/ring/index.js';
 import { check, checkEqual, needed } from '../suite/index.js';
 import { BOUNDARIES, type Fault, type Forwarding, type Item, Store } from './forwarding-model.js';

@@ -1,6 +1,6 @@
 /** The law of `forwardTopic`. */
 import * as fc from 'fast-check';
-import type { TopicShard } from '../../modules/forwarding/index.js';
+import type { TopicShard } from '../../forwarding/core/index.js';
 import { contains, cutRange, FULL_RANGE, overlaps } from '../../modules/ring/index.js';
 import { check, needed } from '../suite/index.js';
 import { type Forwarding, type Item, Store } from './forwarding-model.js';

@@ -7,7 +7,7 @@ import { buildSync } from 'esbuild';
 import type { KafkaForwardOptions, KafkaTopicOptions } from 'isthmus/adapters/kafka';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { installMonitoredExample } from '../../../scripts/kafka/monitored.js';
-import { fail, MINUTE_MS, pass, Stage, wait } from '../../adapters/kafka/stage.js';
+import { fail, MINUTE_MS, pass, Stage, wait } from '../../forwarding/kafka/stage.js';
 import { expectAlerts } from '../../support/promtool.js';
 
 const RULES = 'examples/kafka/monitored/alerts.yaml';

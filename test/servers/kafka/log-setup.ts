@@ -2,10 +2,10 @@
 import type { Broker } from '@platformatic/kafka';
 import type { KafkaRecord, KafkaTopic } from 'isthmus/adapters/kafka';
 import type { Kafka } from '../../../scripts/kafka/cluster.js';
-import { settingsOf } from '../../../src/adapters/kafka/decide/options.js';
-import { offsetOf } from '../../../src/adapters/kafka/decide/positions.js';
-import { openTopicWith } from '../../../src/adapters/kafka/topic.js';
-import { loadClient } from '../../../src/adapters/kafka/wire/client.js';
+import { settingsOf } from '../../../src/forwarding/kafka/decide/options.js';
+import { offsetOf } from '../../../src/forwarding/kafka/decide/positions.js';
+import { openTopicWith } from '../../../src/forwarding/kafka/topic.js';
+import { loadClient } from '../../../src/forwarding/kafka/wire/client.js';
 
 const client = await loadClient();
 

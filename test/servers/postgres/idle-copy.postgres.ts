@@ -1,11 +1,11 @@
 /** An idle Kafka copy keeps offering its marks. That must not keep the server's log of writes busy. */
 import { openPostgresDestination } from 'isthmus/adapters/postgres';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { settingsOf } from '../../../src/adapters/kafka/decide/options.js';
-import { IdentityCheck } from '../../../src/adapters/kafka/identity-check.js';
-import type { KafkaRecord } from '../../../src/adapters/kafka/types.js';
-import { windowsOf } from '../../../src/adapters/kafka/windows.js';
-import { newReporter } from '../../adapters/kafka/store.js';
+import { settingsOf } from '../../../src/forwarding/kafka/decide/options.js';
+import { IdentityCheck } from '../../../src/forwarding/kafka/identity-check.js';
+import type { KafkaRecord } from '../../../src/forwarding/kafka/types.js';
+import { windowsOf } from '../../../src/forwarding/kafka/windows.js';
+import { newReporter } from '../../forwarding/kafka/store.js';
 import { KAFKA_TOPICS } from '../../upgrades/sample-values.js';
 import { poolOf, Stage } from './destination-stage.js';
 

@@ -7,7 +7,7 @@ import pg from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startPostgres } from '../../../scripts/postgres/server.js';
 import { RELEASES } from '../../../scripts/releases.js';
-import * as positions from '../../../src/adapters/kafka/decide/positions.js';
+import * as positions from '../../../src/forwarding/kafka/decide/positions.js';
 import { copyIds, storedIds } from '../../upgrades/sample-destination.js';
 
 describe.each(RELEASES.slice(9))('the PostgreSQL destination of release %s', (release) => {

@@ -3,7 +3,7 @@ import { type KafkaRecord, openKafkaTopic } from 'isthmus/adapters/kafka';
 import type { TopicDestination } from 'isthmus/forwarding';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Kafka, startKafka } from '../../../../scripts/kafka/cluster.js';
-import { newStore } from '../../../adapters/kafka/store.js';
+import { newStore } from '../../../forwarding/kafka/store.js';
 import { bothVersions, stopTimers } from '../../../support/fake-timers.js';
 
 let kafka: Kafka;

@@ -1,0 +1,65 @@
+/** A `TopicDestination` whose fixed partitions are PostgreSQL databases. */
+import { checkInteger } from '../../modules/errors.js';
+import { systemClock } from '../../platform/index.js';
+import { literalQuoter, loadDriver } from '../../platform/postgres/clients.js';
+import type { SpanOffer, TopicDestination } from '../core/index.js';
+import { Database } from './database.js';
+import { Lanes } from './lanes.js';
+import { checkedPools, checkedSettings, type PostgresDestinationOptions, type PostgresPool } from './options.js';
+import { prepare } from './prepare.js';
+import { Statements } from './statements.js';
+import { Writer } from './writer.js';
+
+/**
+ * Opens your own tables, in one database or several, as the destination of `forwardTopic`. The effects of `write` commit once for each
+ * record. Creates the table `isthmus_windows` if it is missing. Rejects with `invalidArgument` for an invalid option, with
+ * `invalidState` if the number or order of the pools has changed or the progress is lost, and with `invalidOperation`
+ * if a database cannot be used.
+ *
+ * @param pools - One `Pool` of `pg` for each database, at most 1,024. The destination never ends a pool.
+ *
+ * @example
+ * ```ts
+ * type Line = { id: number; text: string };
+ * function open(pool: PostgresPool<{ query(text: string, values: unknown[]): Promise<unknown> }>) {
+ *   return openPostgresDestination(pool, {
+ *     name: 'lines',
+ *     startsEmpty: ['lines'],
+ *     source: { positionOf: (line: Line) => line.id },
+ *     write: (client, lines) => client.query('insert into lines select unnest($1::text[])', [lines.map(({ text }) => text)]),
+ *   });
+ * }
+ * ```
+ */
+export async function openPostgresDestination<Item, Client>(
+  pools: PostgresPool<Client> | readonly PostgresPool<Client>[],
+  options: PostgresDestinationOptions<Item, Client>,
+): Promise<TopicDestination<Item>> {
+  const list = checkedPools(pools);
+  const count = list.length;
+  const settings = checkedSettings(options, count);
+  const sql = new Statements(settings, literalQuoter(await loadDriver()));
+  // Without a listener, an idle connection that breaks would end the process. The pool replaces that connection.
+  // A wrapper may have no events.
+  for (const pool of list) if (pool.listenerCount?.('error') === 0) pool.on('error', () => undefined);
+  const stored = await prepare(list, sql, settings);
+  await settings.source.onStored?.(stored);
+  const databases = list.map((pool, index) => {
+    const writer = new Writer(new Database(pool, { index, count }, sql, settings), settings, systemClock);
+    return new Lanes<Item>(settings.connections, (offers, lane) => writer.store(offers, lane));
+  });
+  return {
+    hashOf: settings.hashOf,
+    positionOf: settings.positionOf,
+    layout: async () => ({ partitions: count }),
+    storeSpans: async (segmentId, offers) => {
+      const database = databases[checkInteger('segmentId', segmentId, 0, count - 1)] as Lanes<Item>;
+      return database.store(offers.map(withList));
+    },
+  };
+}
+
+/** A reader can give its records as any iterable. */
+function withList<Item>(offer: SpanOffer<Item>): SpanOffer<Item> {
+  return Array.isArray(offer.records) ? offer : { ...offer, records: [...offer.records] };
+}
