@@ -18,7 +18,7 @@ const isLibrary = (path: string) => !/\bcli[\\/]/.test(path);
 export default defineConfig({
   entry: {
     ...Object.fromEntries(names.map((name) => [name, `src/${sourceOf('.', name)}.ts`])),
-    'division-worker': 'src/runtime/division/worker.ts',
+    'division-worker': 'src/supervisor/runtime/division/worker.ts',
   },
   format: ['esm'],
   platform: 'node',

@@ -74,8 +74,8 @@ const OF_MUTATION: Options = {
     ...LONG_RUN,
     'test/replication/convergence/convergence.test.ts',
     'test/replication/layout-changes/model.test.ts',
-    'test/core/subscriptions/cuts.test.ts',
-    'test/core/*/{controller,segment}-events.test.ts',
+    'test/supervisor/core/subscriptions/cuts.test.ts',
+    'test/{replication,supervisor/core}/*/{controller,segment}-events.test.ts',
   ],
   setupFiles: ['test/testing/few-runs.ts'],
   // Stryker runs tests in worker threads, which refuse the options of V8.

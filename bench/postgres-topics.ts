@@ -5,7 +5,7 @@ import { openPostgresStorage } from 'isthmus/adapters/postgres';
 import type { Consumer } from 'isthmus/adapters/storage';
 import pg from 'pg';
 import { findPostgres, NOT_INSTALLED, startPostgres } from '../scripts/postgres/server.js';
-import { isLeaseKey } from '../src/adapters/storage/format.js';
+import { isLeaseKey } from '../src/supervisor/adapters/storage/format.js';
 import { storagePair } from '../test/support/storage-pair.js';
 import { type Row, rowOf } from './harness.js';
 

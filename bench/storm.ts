@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLayout, createReplicator, defaultCodecs, type EntrySource, type Replicator, SharedLimit } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
-import { DivisionThreads } from '../src/runtime/division/threads.js';
+import { DivisionThreads } from '../src/supervisor/runtime/division/threads.js';
 import { batchEntry, singleEntry } from './entries.js';
 import { type Row, rowOf } from './harness.js';
 

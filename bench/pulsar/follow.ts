@@ -8,9 +8,9 @@ import { type Consumer, createPulsarClient, type EntryPosition } from 'isthmus/a
 import type { Broker } from '../../scripts/real-brokers/brokers.js';
 import { replicatedNamespace, startReplicating } from '../../scripts/real-brokers/replicating.js';
 import { rest } from '../../scripts/real-brokers/rest.js';
-import { countEntries, openRuns } from '../../src/core/subscriptions/index.js';
 import { ConcurrencyLimit } from '../../src/platform/index.js';
 import { parseCursors } from '../../src/pulsar/adapter/subscriptions/cursors.js';
+import { countEntries, openRuns } from '../../src/supervisor/core/subscriptions/index.js';
 import { median } from '../harness.js';
 import { cpuSeconds, peakMemory } from './cpu.js';
 import { Network } from './network.js';

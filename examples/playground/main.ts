@@ -12,7 +12,7 @@ const [output] = (await build({
   configFile: false,
   root,
   logLevel: 'error',
-  resolve: { alias: { 'isthmus/core': `${root}src/core/index.ts` } },
+  resolve: { alias: { 'isthmus/core': `${root}src/supervisor/core/index.ts` } },
   build: { write: false, target: 'es2022', lib: { entry: `${here}page.ts`, formats: ['iife'], name: 'playground' } },
 })) as Rolldown.RolldownOutput[];
 const code = output?.output.map((chunk) => (chunk.type === 'chunk' ? chunk.code : '')).join('') ?? '';

@@ -9,6 +9,10 @@ const SOURCES: Readonly<Record<string, string>> = {
   'modules/send-queue': 'replication/send-queue',
   'modules/forwarding': 'forwarding/core',
   'adapters/kafka': 'forwarding/kafka',
+  'adapters/postgres/index': 'postgres',
+  adapters: 'supervisor/adapters',
+  core: 'supervisor/core',
+  runtime: 'supervisor/runtime',
 };
 
 /**

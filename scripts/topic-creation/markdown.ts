@@ -10,7 +10,7 @@ import {
   ON_PARTITION_MISMATCH,
   REMOTE_KINDS,
   type RemoteKind,
-} from '../../src/core/topic-creation/index.js';
+} from '../../src/supervisor/core/topic-creation/index.js';
 import { SEEN, type Seen } from './seen.js';
 
 const LOCAL: Readonly<Record<LocalKind, string>> = {

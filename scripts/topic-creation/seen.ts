@@ -2,7 +2,7 @@
  * What unmodified Pulsar 5.0.1 brokers do if a topic exists on only one of two clusters, or differs between them, with classic
  * geo-replication from one to the other. `npm run write -- topic-creation` compares this with isthmus.
  */
-import type { CreationPhase, LocalKind, RemoteKind } from '../../src/core/topic-creation/index.js';
+import type { CreationPhase, LocalKind, RemoteKind } from '../../src/supervisor/core/topic-creation/index.js';
 
 /**
  * The observed behaviour of a broker in one scenario, with automatic topic creation enabled (`on`) and disabled (`off`).

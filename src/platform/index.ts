@@ -2,11 +2,12 @@
 
 export * from '../modules/detached.js';
 export * from '../modules/meter.js';
+export * from '../supervisor/copies/copy-writes.js';
+export * from '../supervisor/copies/window-remote.js';
 export * from './checksum.js';
 export * from './clock.js';
 export * from './codecs.js';
 export * from './concurrency.js';
-export * from './copy-writes.js';
 export * from './events.js';
 export * from './get-or-create.js';
 export * from './host-call.js';
@@ -24,7 +25,6 @@ export * from './split-hosts.js';
 export * from './tasks.js';
 export * from './timer.js';
 export * from './waiting.js';
-export * from './window-remote.js';
 export * from './with-signals.js';
 export * from './worker.js';
 export { zstdCodec, zstdFrame } from './zstd.js';

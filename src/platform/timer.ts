@@ -1,4 +1,4 @@
-import type { Clock } from '../ports/index.js';
+import type { Clock } from '../supervisor/ports/index.js';
 import { systemClock, systemTimer } from './clock.js';
 
 /** The longest time that `setTimeout` supports, in milliseconds. If the time is longer, the function is called too early. */

@@ -2,7 +2,7 @@
  * Simulates one process, in which production code runs. This code reaches everything outside the process through simulated calls.
  * The process can die before any call. Then its calls do nothing and never return.
  */
-import type { Clock } from '../ports/index.js';
+import type { Clock } from '../supervisor/ports/index.js';
 import type { VirtualClock } from '../testing/index.js';
 import type { Countdown } from './countdown.js';
 

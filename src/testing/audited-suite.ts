@@ -8,7 +8,7 @@ import {
   writeEntry,
 } from '../modules/entry/index.js';
 import type { Segment } from '../modules/layout/index.js';
-import type { AuditedTopic, StoredEntry } from '../ports/index.js';
+import type { AuditedTopic, StoredEntry } from '../supervisor/ports/index.js';
 import {
   check,
   checkEqual,

@@ -1,5 +1,5 @@
 /** Acceptance suites for `Clock` and `Random`. Pass `it` or `test`, and a `setup`. Failures name the broken rule. */
-import type { Clock, Random } from '../ports/index.js';
+import type { Clock, Random } from '../supervisor/ports/index.js';
 import { check, type RegisterTest, rejects, type SuiteSetup, testsOf, watched } from './suite/index.js';
 
 /** What `testClock` needs for one test. */

@@ -5,8 +5,8 @@
 import { type DedupSnapshot, DedupWindow, inheritedWindow } from '../modules/dedup-keys/internal.js';
 import { joinBuffers } from '../modules/entry/index.js';
 import type { Layout } from '../modules/layout/index.js';
-import type { CopyStore } from '../ports/index.js';
-import { checkCopyStore } from '../runtime/index.js';
+import type { CopyStore } from '../supervisor/ports/index.js';
+import { checkCopyStore } from '../supervisor/runtime/index.js';
 import { withRetry } from './conflicts.js';
 import { bodiesOf, type RemoteTopicSetup, sendOf } from './remote-lane.js';
 import { failEachStep, type Racing, raceEachStep, type StepSetup } from './steps.js';

@@ -3,7 +3,7 @@
  * test. Each failure message names the broken rule.
  */
 import { formatSourcePosition, parseSourcePosition } from '../modules/entry/index.js';
-import type { CursorRecord, CursorStore, CursorWrite } from '../ports/index.js';
+import type { CursorRecord, CursorStore, CursorWrite } from '../supervisor/ports/index.js';
 import { allWithRetry, withRetry } from './conflicts.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import {

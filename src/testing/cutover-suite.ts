@@ -1,6 +1,12 @@
 /** Acceptance suite for `CutoverPorts`. Its `AuditedTopic` and `LockedSubscription` have suites of their own. */
 import { parseEntry, type SegmentPlace, type SourcePosition } from '../modules/entry/index.js';
-import type { CutoverPorts, CutoverRecord, CutoverStage, DeliveredEntry, SubscriptionCluster } from '../ports/index.js';
+import type {
+  CutoverPorts,
+  CutoverRecord,
+  CutoverStage,
+  DeliveredEntry,
+  SubscriptionCluster,
+} from '../supervisor/ports/index.js';
 import { check, checkEqual, type Eventually, type RegisterTest, type SuiteSetup, testsOf } from './suite/index.js';
 
 /** A move that runs: a replicator copies from the source, which has no entries yet. The cut-over has not begun. */

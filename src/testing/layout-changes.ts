@@ -2,8 +2,8 @@
  * Splits, merges and prunes segments for acceptance suites. Uses a real layout controller, to exercise the layout adapters too.
  */
 import { pruneSegment } from '../modules/layout/index.js';
-import type { LayoutHost } from '../ports/index.js';
-import { createLayoutController } from '../runtime/index.js';
+import type { LayoutHost } from '../supervisor/ports/index.js';
+import { createLayoutController } from '../supervisor/runtime/index.js';
 import { check, pause } from './suite/index.js';
 
 /** Limits on segments and buckets that are so high that no test reaches them. */

@@ -14,8 +14,8 @@ import {
   splitSegment,
 } from '../modules/layout/index.js';
 import { covers, equalRanges, equalWidthSplits } from '../modules/ring/index.js';
-import type { LayoutHost } from '../ports/index.js';
 import type { Operation } from '../replication/layout-changes/index.js';
+import type { LayoutHost } from '../supervisor/ports/index.js';
 import { allWithRetry, withRetry } from './conflicts.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import {

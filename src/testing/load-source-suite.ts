@@ -2,7 +2,7 @@
  * The acceptance suite for `LoadSource`. Pass `it` or `test` of your test runner, and a `setup` that creates a fresh topic for each
  * test. Each failure message names the broken rule.
  */
-import type { LoadSource } from '../ports/index.js';
+import type { LoadSource } from '../supervisor/ports/index.js';
 import { check, checkEqual, type RegisterTest, type SuiteSetup, testsOf } from './suite/index.js';
 
 /** A fresh topic without subscriptions. */

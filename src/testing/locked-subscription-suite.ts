@@ -3,7 +3,12 @@
  * each test. Each failure message names the broken rule.
  */
 import { countMessages, formatSourcePosition, type SourcePosition } from '../modules/entry/index.js';
-import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../ports/index.js';
+import type {
+  Acknowledgement,
+  BacklogReadOptions,
+  DeliveredEntry,
+  LockedSubscription,
+} from '../supervisor/ports/index.js';
 import {
   check,
   checkEqual,

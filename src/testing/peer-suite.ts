@@ -1,8 +1,8 @@
 /** Acceptance suite for `PeerChannel`. `setup` connects cluster `a` to cluster `b`; the suite plays the role of `b`. */
 
 import type { PeerState } from '../modules/merge-rule/internal.js';
-import type { ExchangeHandler, ExchangeReply, PeerChannel } from '../ports/index.js';
 import type { ExchangeRequest, ExchangeResult } from '../replication/convergence/index.js';
+import type { ExchangeHandler, ExchangeReply, PeerChannel } from '../supervisor/ports/index.js';
 import { check, checkEqual, type RegisterTest, type SuiteSetup, sameValue, testsOf } from './suite/index.js';
 
 /** The channel of cluster `a` to its only peer `b`. */

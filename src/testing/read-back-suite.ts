@@ -3,9 +3,9 @@
  * (entries that consumers never see) and pins (subscriptions that keep entries).
  */
 
-import { entryChecksum } from '../core/replication/index.js';
 import { comparePositions, joinBuffers, parseEntry, type SourcePosition } from '../modules/entry/index.js';
-import type { RemoteTopic, StoredEntry } from '../ports/index.js';
+import { entryChecksum } from '../supervisor/core/replication/index.js';
+import type { RemoteTopic, StoredEntry } from '../supervisor/ports/index.js';
 import {
   bodiesOf,
   chain,

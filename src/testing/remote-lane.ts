@@ -9,7 +9,7 @@ import {
   type SourcePosition,
 } from '../modules/entry/index.js';
 import type { HashRange } from '../modules/ring/index.js';
-import type { RemoteProducer, RemoteTopic, RemoteTopicLayout, Send, SendResult } from '../ports/index.js';
+import type { RemoteProducer, RemoteTopic, RemoteTopicLayout, Send, SendResult } from '../supervisor/ports/index.js';
 import {
   check,
   checkEqual,

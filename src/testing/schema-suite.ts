@@ -2,7 +2,7 @@
  * Acceptance suite for `SchemaTranslator`. Pass `it` or `test` of your test runner, and a `setup` that creates a fresh topic on
  * two clusters for each test. Each failure message names the broken rule.
  */
-import type { SchemaTranslation, SchemaTranslator } from '../ports/index.js';
+import type { SchemaTranslation, SchemaTranslator } from '../supervisor/ports/index.js';
 import { check, checkEqual, type RegisterTest, type SuiteSetup, testsOf } from './suite/index.js';
 
 /** A schema that the source cluster has registered. */

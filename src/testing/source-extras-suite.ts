@@ -1,6 +1,6 @@
 /** Tests what a replicator asks of a source beside reads in order: positions between entries, the backlog, markers and claims. */
 import { hasReached, positionBefore, type SourcePosition } from '../modules/entry/index.js';
-import type { StoredEntry } from '../ports/index.js';
+import type { StoredEntry } from '../supervisor/ports/index.js';
 import {
   A_WHILE,
   checkAcknowledged,

@@ -1,8 +1,8 @@
 /** The setup of the suite for `EntrySource`, and what its tests share. */
 
-import { type Evidence, entryChecksum } from '../core/replication/index.js';
 import { comparePositions, formatSourcePosition, type SourcePosition } from '../modules/entry/index.js';
-import type { EntryRead, EntrySource, ReadLimits, StoredEntry } from '../ports/index.js';
+import { type Evidence, entryChecksum } from '../supervisor/core/replication/index.js';
+import type { EntryRead, EntrySource, ReadLimits, StoredEntry } from '../supervisor/ports/index.js';
 import type { StepSetup } from './steps.js';
 import {
   check,

@@ -3,10 +3,10 @@
  * test. Each failure message names the broken rule.
  */
 
-import type { Evidence } from '../core/replication/index.js';
 import { hasReached, type SourcePosition } from '../modules/entry/index.js';
-import type { StoredEntry } from '../ports/index.js';
-import { withCapabilities } from '../runtime/index.js';
+import type { Evidence } from '../supervisor/core/replication/index.js';
+import type { StoredEntry } from '../supervisor/ports/index.js';
+import { withCapabilities } from '../supervisor/runtime/index.js';
 import { testSourceExtras } from './source-extras-suite.js';
 import {
   checkAcknowledged,

@@ -1,5 +1,5 @@
 /** Acceptance suite for `BrokerStorage`. A storage that passes it needs no other suite. */
-import type { BrokerStorage, StorageChange } from '../ports/index.js';
+import type { BrokerStorage, StorageChange } from '../supervisor/ports/index.js';
 import { failEachStep, raceEachStep, type StepSetup } from './steps.js';
 import { check, checkEqual, type RegisterTest, rejects, type SuiteSetup, skip, testsOf } from './suite/index.js';
 

@@ -1,7 +1,7 @@
 /** The tests of the optional members of `SupervisedCluster` and of its topics. */
-import { newRecord } from '../core/replication/index.js';
-import { defaultSettings, type Selection } from '../core/selection/index.js';
-import type { AuditPorts, SupervisedCluster, SupervisedTopic } from '../ports/index.js';
+import { newRecord } from '../supervisor/core/replication/index.js';
+import { defaultSettings, type Selection } from '../supervisor/core/selection/index.js';
+import type { AuditPorts, SupervisedCluster, SupervisedTopic } from '../supervisor/ports/index.js';
 import { requestOf } from './peer-suite.js';
 import { check, checkEqual, currentLayout, type Eventually, needed, skip, type Work } from './suite/index.js';
 import { faultsOf, type Prepared, withTopic } from './supervised-setup.js';

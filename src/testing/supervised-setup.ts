@@ -1,6 +1,6 @@
 /** What the tests of `SupervisedCluster` share. */
-import type { Selection } from '../core/selection/index.js';
-import type { Finding, SupervisedCluster, SupervisedTopic } from '../ports/index.js';
+import type { Selection } from '../supervisor/core/selection/index.js';
+import type { Finding, SupervisedCluster, SupervisedTopic } from '../supervisor/ports/index.js';
 import { checkEqual, type SuiteSetup } from './suite/index.js';
 
 /** A cluster that no supervisor uses. */

@@ -1,7 +1,7 @@
 /** Acceptance suite for `SupervisedCluster`. The ports of a topic have suites of their own. */
-import { newRecord } from '../core/replication/index.js';
-import { defaultSettings, namespaceOf } from '../core/selection/index.js';
-import type { ClusterLease, TopicListUpdate } from '../ports/index.js';
+import { newRecord } from '../supervisor/core/replication/index.js';
+import { defaultSettings, namespaceOf } from '../supervisor/core/selection/index.js';
+import type { ClusterLease, TopicListUpdate } from '../supervisor/ports/index.js';
 import {
   check,
   checkEqual,

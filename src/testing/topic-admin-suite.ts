@@ -4,7 +4,7 @@
  * names the broken rule.
  */
 
-import type { Creation, LookUp } from '../core/topic-creation/index.js';
+import type { Creation, LookUp } from '../supervisor/core/topic-creation/index.js';
 import type {
   CreationResult,
   ListedSegment,
@@ -12,7 +12,7 @@ import type {
   TopicAttributes,
   TopicKind,
   TopicName,
-} from '../ports/index.js';
+} from '../supervisor/ports/index.js';
 import { check, checkEqual, type RegisterTest, type SuiteSetup, skip, testsOf } from './suite/index.js';
 
 /** A cluster with an empty namespace, in which no topic is created automatically. */

@@ -1,6 +1,6 @@
 /** Tests for remotes that deduplicate entries themselves, by keeping dedup state with each segment. */
 import { FULL_RANGE } from '../modules/ring/index.js';
-import type { RemoteTopic } from '../ports/index.js';
+import type { RemoteTopic } from '../supervisor/ports/index.js';
 import {
   chain,
   checkConsumed,

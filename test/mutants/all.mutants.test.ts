@@ -4,16 +4,16 @@ import { expect, it } from 'vitest';
 import { ALL_MUTANTS } from './mutants.js';
 import { buildSimulator } from './mutated.js';
 
-it('every part of src/runtime has a mutant', () => {
-  const names = readdirSync(new URL('../../src/runtime', import.meta.url));
+it('every part of src/supervisor/runtime has a mutant', () => {
+  const names = readdirSync(new URL('../../src/supervisor/runtime', import.meta.url));
   const hasMutant = (name: string) =>
-    ALL_MUTANTS.some(({ file }) => file.startsWith(`runtime/${name.replace('.ts', '')}`));
+    ALL_MUTANTS.some(({ file }) => file.startsWith(`supervisor/runtime/${name.replace('.ts', '')}`));
   expect(names.filter((name) => !hasMutant(name))).toEqual(['index.ts']);
 });
 
 it('if an invariant breaks, simulate() reports it with a shrunk schedule of events that reproduces the failure', async () => {
   const broken = await buildSimulator({
-    file: 'core/replication/planning/planner.ts',
+    file: 'supervisor/core/replication/planning/planner.ts',
     from: 'this.lanes.enqueue(lane, laneSend);',
     to: 'this.lanes.enqueue(lane, laneSend); this.state.settle(record);',
   });

@@ -36,7 +36,7 @@ export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'bystander: the moved backlog of a scalable topic is not counted',
-    file: 'runtime/subscriptions/failover/moved-backlog.ts',
+    file: 'supervisor/runtime/subscriptions/failover/moved-backlog.ts',
     from: 'if (entries) counts.set(id, entries);',
     to: 'if (entries) continue;',
     test: 'pulsar/adapter/move/replicated-destination.slow.test.ts',
@@ -44,7 +44,7 @@ export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'bystander: a dry run ignores the positions on the destination',
-    file: 'runtime/cutover/readiness.ts',
+    file: 'supervisor/runtime/cutover/readiness.ts',
     from: 'if (early.isFound)',
     to: 'if (false)',
     test: 'pulsar/adapter/move/dry-run.slow.test.ts',
@@ -52,7 +52,7 @@ export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'bystander: a cut-over ignores deduplication on the destination',
-    file: 'runtime/cutover/run.ts',
+    file: 'supervisor/runtime/cutover/run.ts',
     from: 'this.ports.objection?.()',
     to: 'undefined',
     test: 'pulsar/adapter/move/dry-run.slow.test.ts',
@@ -76,7 +76,7 @@ export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'bystander: the usual accept covers a standby that gets nothing',
-    file: 'core/inventory/items.ts',
+    file: 'supervisor/core/inventory/items.ts',
     from: 'entry === item.kind && !needsName',
     to: 'entry === item.kind',
     test: 'pulsar/adapter/move/working-standby.slow.test.ts',

@@ -1,13 +1,16 @@
 /** A mutant for each guard of the proof by which a first start skips a search. */
 import type { TestedMutant } from './mutants.js';
 
-const TABLES = 'core/replication/first-start.test.ts';
-const PROOF = { file: 'core/replication/recovery/first-start.ts', test: TABLES };
-const STATE = { file: 'core/replication/recovery/first-start-state.ts', test: TABLES };
-const SEARCH = { file: 'runtime/recovery/first-search.ts', test: 'runtime/recovery/first-search.test.ts' };
+const TABLES = 'supervisor/core/replication/first-start.test.ts';
+const PROOF = { file: 'supervisor/core/replication/recovery/first-start.ts', test: TABLES };
+const STATE = { file: 'supervisor/core/replication/recovery/first-start-state.ts', test: TABLES };
+const SEARCH = {
+  file: 'supervisor/runtime/recovery/first-search.ts',
+  test: 'supervisor/runtime/recovery/first-search.test.ts',
+};
 const PARTS = {
-  file: 'runtime/recovery/copy-free-parts.ts',
-  test: 'runtime/recovery/first-start.test.ts',
+  file: 'supervisor/runtime/recovery/copy-free-parts.ts',
+  test: 'supervisor/runtime/recovery/first-start.test.ts',
   title: 'the copies in one remote segment',
 };
 

@@ -108,7 +108,7 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'guard: a second installation takes a mirror for its own',
-    file: 'core/subscriptions/mirror-owner.ts',
+    file: 'supervisor/core/subscriptions/mirror-owner.ts',
     from: 'owners.some((owner) => owner !== stateNamespace)',
     to: 'false',
     test: 'pulsar/classic/sync/mirror-owners.slow.test.ts',
@@ -172,7 +172,7 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'guard: an owner that is gone keeps a mirror for ever',
-    file: 'core/subscriptions/mirror-owner.ts',
+    file: 'supervisor/core/subscriptions/mirror-owner.ts',
     from: 'return isShared ||',
     to: 'return isShared ? others :',
     test: 'pulsar/classic/sync/mirror-owners.slow.test.ts',
@@ -212,7 +212,7 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'guard: a mirror of a scalable topic fills its quota without a report',
-    file: 'runtime/subscriptions/failover/role-watch.ts',
+    file: 'supervisor/runtime/subscriptions/failover/role-watch.ts',
     from: "nearQuota === 'blocks'",
     to: 'false',
     test: 'world/scalable-standby.slow.test.ts',
@@ -268,7 +268,7 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'guard: the warnings of a cut-over come after the applications have stopped',
-    file: 'runtime/cutover/cutover.ts',
+    file: 'supervisor/runtime/cutover/cutover.ts',
     from: 'if (!isDryRun) group.warnOfLeftBehind();',
     to: '',
     test: 'pulsar/adapter/move/working-standby.slow.test.ts',
@@ -300,10 +300,10 @@ export const GUARD_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'guard: the dead letters of client 5 stay behind',
-    file: 'core/selection/retry-names.ts',
+    file: 'supervisor/core/selection/retry-names.ts',
     from: '[...owners, stem]',
     to: 'owners',
-    test: 'core/selection/retry-names.test.ts',
+    test: 'supervisor/core/selection/retry-names.test.ts',
     title: 'client 5',
   },
   {

@@ -6,7 +6,7 @@ const LOSSY = { hosts: 'none', faults: ['evict', 'outage'] } as const;
 export const SIMULATED_LOSS_MUTANTS: readonly Mutant[] = [
   {
     what: 'a deleted ledger is passed without a report',
-    file: 'core/replication/segment/source-gaps.ts',
+    file: 'supervisor/core/replication/segment/source-gaps.ts',
     from: 'this.record(loss);',
     to: '',
     breaks: ['reports'],
@@ -15,7 +15,7 @@ export const SIMULATED_LOSS_MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'every deleted ledger is reported as a certain loss',
-    file: 'runtime/restores/gaps.ts',
+    file: 'supervisor/runtime/restores/gaps.ts',
     from: "answer === 'lost' ? 'certain' : 'possible'",
     to: "'certain'",
     breaks: ['reports'],
@@ -24,7 +24,7 @@ export const SIMULATED_LOSS_MUTANTS: readonly Mutant[] = [
   },
   {
     what: 'a segment is pruned before it is drained, without a report',
-    file: 'runtime/replicator/deleted-segments.ts',
+    file: 'supervisor/runtime/replicator/deleted-segments.ts',
     from: 'if (stored === undefined || stored.drained) return { record: stored };',
     to: 'return { record: stored && { ...stored, drained: true } };',
     breaks: ['reports'],
@@ -50,14 +50,14 @@ export const TESTED_LOSS_MUTANTS: readonly TestedMutant[] = [
   ),
   {
     what: 'the notes do not show that a restored destination lacks a deleted ledger',
-    file: 'runtime/restores/gaps.ts',
+    file: 'supervisor/runtime/restores/gaps.ts',
     from: '!first || !isAfter(last, from) || !hasReached(upTo, first)',
     to: 'true',
     test: 'pulsar/adapter/source/ledgers.slow.test.ts',
   },
   {
     what: 'a deleted ledger is reported although nothing can have deleted a message',
-    file: 'core/replication/continuity/decision.ts',
+    file: 'supervisor/core/replication/continuity/decision.ts',
     from: "row({ gap: ['unknown'], absence: ['brief'] }, 'continues',",
     to: "row({ gap: ['unknown'] }, 'maybeLost',",
     test: 'pulsar/adapter/source/ledgers.slow.test.ts',

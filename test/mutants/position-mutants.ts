@@ -1,12 +1,12 @@
 /** Deliberate errors in what a cut-over prepares. `npm run test:more -- mutants prepared:` runs them. */
 import type { Mutant } from './mutants.js';
 
-const POSITION = 'core/subscriptions/cutover/moved-position.ts';
+const POSITION = 'supervisor/core/subscriptions/cutover/moved-position.ts';
 
 const CHANGES: readonly Omit<Mutant, 'seeds' | 'options'>[] = [
   {
     what: 'a gap in the acknowledgements is ignored',
-    file: 'core/subscriptions/plan.ts',
+    file: 'supervisor/core/subscriptions/plan.ts',
     from: '[before, position]',
     to: '[undefined, position]',
     breaks: ['consumers'],
@@ -20,7 +20,7 @@ const CHANGES: readonly Omit<Mutant, 'seeds' | 'options'>[] = [
   },
   {
     what: 'the stop reads only the new entries',
-    file: 'core/subscriptions/cutover/partition-pass.ts',
+    file: 'supervisor/core/subscriptions/cutover/partition-pass.ts',
     from: '!this.isSettledAfter(one, known)',
     to: 'false',
     breaks: ['consumers'],
@@ -34,28 +34,28 @@ const CHANGES: readonly Omit<Mutant, 'seeds' | 'options'>[] = [
   },
   {
     what: 'a stretch with an open original counts as consumed',
-    file: 'core/subscriptions/cutover/source-cursor.ts',
+    file: 'supervisor/core/subscriptions/cutover/source-cursor.ts',
     from: 'rangeAt(this.openIn(partition), ...bounds) !== undefined',
     to: 'false',
     breaks: ['consumers'],
   },
   {
     what: 'a silent broker counts as the end of a backlog',
-    file: 'runtime/cutover/search-backlog.ts',
+    file: 'supervisor/runtime/cutover/search-backlog.ts',
     from: 'counts.delivered >= ((await count()) ?? Number.POSITIVE_INFINITY)',
     to: 'true',
     breaks: ['consumers'],
   },
   {
     what: 'the entries of a deleted segment count as open',
-    file: 'runtime/cutover/position-pass.ts',
+    file: 'supervisor/runtime/cutover/position-pass.ts',
     from: "? 'none' : 'all'",
     to: "? 'none' : 'none'",
     breaks: ['consumers'],
   },
   {
     what: 'a slice reads past the copies of the next one',
-    file: 'core/comparison/slice.ts',
+    file: 'supervisor/core/comparison/slice.ts',
     from: '(this.held.has(id) ? this.held : seen)',
     to: 'seen',
     breaks: ['cutover'],

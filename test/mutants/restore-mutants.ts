@@ -1,20 +1,20 @@
 /** A mutant for each way in which a replicator notices that a cluster has gone back in time. */
 import type { Mutant, SourceChange, TestedMutant } from './mutants.js';
 
-const CHECK = 'runtime/restores/check.ts';
-const REWINDS = 'core/replication/continuity/rewinds.ts';
-const NEWER = 'runtime/restores/newer-entries.ts';
-const HIDDEN = 'runtime/restores/hidden-copies.ts';
-const CHECKER = 'runtime/restores/checker.ts';
-const START = 'runtime/segment/start.ts';
-const SOURCE_CHUNKS = 'runtime/restores/restored-source-chunks.test.ts';
-const EARLY = 'runtime/restores/early-timestamps.test.ts';
-const RECOVERY_POINT = 'runtime/restores/restored-recovery-point.test.ts';
-const FORGOTTEN_CHUNKS = 'runtime/restores/forgotten-chunks.test.ts';
-const GIVEN_UP = 'runtime/restores/given-up-chunks.test.ts';
-const BACK_IN_TIME = 'runtime/restores/back-in-time.test.ts';
-const BOTH_RESTORED = 'runtime/restores/both-restored.test.ts';
-const AT_START = 'runtime/restores/restored-at-start.test.ts';
+const CHECK = 'supervisor/runtime/restores/check.ts';
+const REWINDS = 'supervisor/core/replication/continuity/rewinds.ts';
+const NEWER = 'supervisor/runtime/restores/newer-entries.ts';
+const HIDDEN = 'supervisor/runtime/restores/hidden-copies.ts';
+const CHECKER = 'supervisor/runtime/restores/checker.ts';
+const START = 'supervisor/runtime/segment/start.ts';
+const SOURCE_CHUNKS = 'supervisor/runtime/restores/restored-source-chunks.test.ts';
+const EARLY = 'supervisor/runtime/restores/early-timestamps.test.ts';
+const RECOVERY_POINT = 'supervisor/runtime/restores/restored-recovery-point.test.ts';
+const FORGOTTEN_CHUNKS = 'supervisor/runtime/restores/forgotten-chunks.test.ts';
+const GIVEN_UP = 'supervisor/runtime/restores/given-up-chunks.test.ts';
+const BACK_IN_TIME = 'supervisor/runtime/restores/back-in-time.test.ts';
+const BOTH_RESTORED = 'supervisor/runtime/restores/both-restored.test.ts';
+const AT_START = 'supervisor/runtime/restores/restored-at-start.test.ts';
 
 const withRestores = (remotes: 'window' | 'readBack', change: SourceChange): Mutant => ({
   ...change,
@@ -32,7 +32,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: the evidence of the source is only a position, which a grown log has again',
-    file: 'runtime/restores/evidence.ts',
+    file: 'supervisor/runtime/restores/evidence.ts',
     from: 'checksum: entryChecksum(bytes), publishedUpToMs',
     to: 'publishedUpToMs',
   }),
@@ -50,19 +50,19 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: nobody asks whether a remote that is read back still has its last copy',
-    file: 'runtime/restores/lost-copies.ts',
+    file: 'supervisor/runtime/restores/lost-copies.ts',
     from: '(await remote.holds?.(copy.segmentId, copy)) === false',
     to: 'false',
   }),
   withRestores('window', {
     what: 'restore: a watermark before the last confirmed copy is not noticed',
-    file: 'runtime/restores/lost-copies.ts',
+    file: 'supervisor/runtime/restores/lost-copies.ts',
     from: 'hasReached(window.watermark, copy.position)',
     to: 'true',
   }),
   withRestores('window', {
     what: 'restore: a segment that the remote has pruned counts as intact',
-    file: 'runtime/restores/lost-copies.ts',
+    file: 'supervisor/runtime/restores/lost-copies.ts',
     from: "shownBy === 'less' ? 'gone' : 'same'",
     to: "'same'",
   }),
@@ -92,26 +92,26 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   }),
   withRestores('readBack', {
     what: 'restore: an earlier layout of the source is taken for a later one',
-    file: 'runtime/replicator/topic-replicator.ts',
+    file: 'supervisor/runtime/replicator/topic-replicator.ts',
     from: 'if (!this.continues(source.cluster, this.sourceLayout, layout)) return;',
     to: '',
   }),
   withRestores('readBack', {
     what: 'restore: a shared segment starts before its drained parent is checked for new entries',
-    file: 'runtime/replicator/topic-replicator.ts',
+    file: 'supervisor/runtime/replicator/topic-replicator.ts',
     from: ' || this.ownership.isDoubted?.(segmentId)',
     to: '',
   }),
   withRestores('readBack', {
     what: 'restore: an empty backlog proves a drained cursor, which may be from before the restores of both clusters',
-    file: 'runtime/replicator/shared-ownership.ts',
+    file: 'supervisor/runtime/replicator/shared-ownership.ts',
     from: 'if (this.isDoubted(segment.segmentId)) return false;',
     to: 'this.doubts.delete(segment.segmentId);',
   }),
   {
     ...withRestores('readBack', {
       what: 'restore: the status takes an empty backlog for proof while a restore heals',
-      file: 'runtime/replicator/status.ts',
+      file: 'supervisor/runtime/replicator/status.ts',
       from: 'isProven ? measured',
       to: 'true ? measured',
     }),
@@ -120,7 +120,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   ...(['readBack', 'window'] as const).map((remotes) =>
     withRestores(remotes, {
       what: `restore: a pruned segment that a backup brings back has no cursor, with dedup by ${remotes}`,
-      file: 'runtime/replicator/deleted-segments.ts',
+      file: 'supervisor/runtime/replicator/deleted-segments.ts',
       from: ' && !restorable.has(id)',
       to: '',
     }),
@@ -131,28 +131,28 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
 export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'restore: a source that keeps its acknowledged entries is treated as one that deletes them',
-    file: 'runtime/source.ts',
+    file: 'supervisor/runtime/source.ts',
     from: "method('deletedUpTo', (segmentId) => derived.deletedUpTo(segmentId))",
     to: '(segmentId) => port.acknowledged(segmentId)',
-    test: 'runtime/source.test.ts',
+    test: 'supervisor/runtime/source.test.ts',
   },
   {
     what: 'restore: a segment that has lost no copy keeps a checkpoint that the remote has forgotten',
-    file: 'runtime/restores/stale-checkpoints.ts',
+    file: 'supervisor/runtime/restores/stale-checkpoints.ts',
     from: 'if (changes.size > 0)',
     to: 'if (false)',
-    test: 'runtime/restores/stale-checkpoints.test.ts',
+    test: 'supervisor/runtime/restores/stale-checkpoints.test.ts',
   },
   {
     what: 'restore: a fact that was not fetched speaks for "continues"',
-    file: 'core/replication/continuity/decision.ts',
+    file: 'supervisor/core/replication/continuity/decision.ts',
     from: 'isOpen(name) || values',
     to: 'values',
-    test: 'core/replication/continuity.test.ts',
+    test: 'supervisor/core/replication/continuity.test.ts',
   },
   {
     what: 'restore: a source that keeps no entry is not compared with its note',
-    file: 'core/replication/continuity/facts.ts',
+    file: 'supervisor/core/replication/continuity/facts.ts',
     from: "? 'same' : 'earlier'",
     to: "? 'same' : 'same'",
     test: 'pulsar/adapter/source/ledgers.slow.test.ts',
@@ -166,10 +166,10 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: an entry at a position that was deleted is not noticed',
-    file: 'core/replication/cursor/evidence.ts',
+    file: 'supervisor/core/replication/cursor/evidence.ts',
     from: '{ position, checksum: 0 }',
     to: '{ position }',
-    test: 'runtime/subscriptions/deleted-evidence.test.ts',
+    test: 'supervisor/runtime/subscriptions/deleted-evidence.test.ts',
   },
   {
     what: 'restore: the lost copies of a pruned parent segment are not reported',
@@ -187,7 +187,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: an earlier layout of the remote is taken for a later one',
-    file: 'runtime/replicator/topic-replicator.ts',
+    file: 'supervisor/runtime/replicator/topic-replicator.ts',
     from: 'if (!this.continues(cluster, this.remoteLayout, layout, mayBeRestored(layout, supports))) return;',
     to: '',
     test: BACK_IN_TIME,
@@ -208,21 +208,21 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a process does not notice that the cursors of other processes have gone back',
-    file: 'runtime/restores/watched-cursors.ts',
+    file: 'supervisor/runtime/restores/watched-cursors.ts',
     from: ' || [...loaded].some(hasLostSession)',
     to: '',
     test: BACK_IN_TIME,
   },
   {
     what: 'restore: an owner stores its session in a drained cursor before it has asked the source',
-    file: 'runtime/replicator/claims.ts',
+    file: 'supervisor/runtime/replicator/claims.ts',
     from: 'record.drained && !isUnproven',
     to: 'record.drained',
     test: BACK_IN_TIME,
   },
   {
     what: 'restore: the status calls a segment drained before its owner has asked the source',
-    file: 'runtime/replicator/status.ts',
+    file: 'supervisor/runtime/replicator/status.ts',
     from: '!driver.isUnchecked',
     to: 'true',
     test: BACK_IN_TIME,
@@ -236,7 +236,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a dedup window is not asked about the producer name from before a restore of the source',
-    file: 'runtime/recovery/segment-searches.ts',
+    file: 'supervisor/runtime/recovery/segment-searches.ts',
     from: 'return older;',
     to: 'return { floors: older.floors ?? [] };',
     test: BACK_IN_TIME,
@@ -246,46 +246,46 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
     file: CHECK,
     from: '[window, last, ...(window.floors ?? [])]',
     to: '[window, last]',
-    test: 'runtime/replicator/floors.test.ts',
+    test: 'supervisor/runtime/replicator/floors.test.ts',
   },
   {
     what: 'restore: a lane sends past a gap after a copy that the remote had confirmed',
-    file: 'runtime/restores/witnessed-producers.ts',
+    file: 'supervisor/runtime/restores/witnessed-producers.ts',
     from: '? LOST : answer',
     to: '? answer : answer',
-    test: 'runtime/restores/witnessed-producers.test.ts',
+    test: 'supervisor/runtime/restores/witnessed-producers.test.ts',
   },
   {
     what: 'restore: a chunk takes the watermark back before a confirmed copy',
-    file: 'runtime/restores/witnessed-producers.ts',
+    file: 'supervisor/runtime/restores/witnessed-producers.ts',
     from: 'return lowersWatermark ?',
     to: 'return false ?',
-    test: 'runtime/restores/witnessed-producers.test.ts',
+    test: 'supervisor/runtime/restores/witnessed-producers.test.ts',
   },
   {
     what: 'restore: a gap at the start of the entries that are sent again is no certain loss',
-    file: 'runtime/restores/gaps.ts',
+    file: 'supervisor/runtime/restores/gaps.ts',
     from: 'isResent || isOwed(place)',
     to: 'isOwed(place)',
-    test: 'runtime/restores/gaps.test.ts',
+    test: 'supervisor/runtime/restores/gaps.test.ts',
   },
   {
     what: 'restore: a new producer name drops the last copies',
-    file: 'core/replication/cursor/restores.ts',
+    file: 'supervisor/core/replication/cursor/restores.ts',
     from: '...(copies && { lastCopies: copies }),',
     to: '',
     test: BOTH_RESTORED,
   },
   {
     what: 'restore: a cursor forgets its floors together with its checkpoints',
-    file: 'core/replication/cursor/restores.ts',
+    file: 'supervisor/core/replication/cursor/restores.ts',
     from: 'floored.length > 0',
     to: 'false',
     test: BOTH_RESTORED,
   },
   {
     what: 'restore: a check looks for old copies only under the new producer name',
-    file: 'runtime/restores/producer-names.ts',
+    file: 'supervisor/runtime/restores/producer-names.ts',
     from: '? present : { ...older, ...last }',
     to: '? present : present',
     test: BOTH_RESTORED,
@@ -299,52 +299,52 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a lane skips entries up to a watermark that is no evidence',
-    file: 'runtime/recovery/segment-searches.ts',
+    file: 'supervisor/runtime/recovery/segment-searches.ts',
     from: 'earliest(openedAt, known.watermark)',
     to: 'openedAt',
     test: AT_START,
   },
   {
     what: 'restore: the watermark of a sealed segment does not become evidence',
-    file: 'runtime/recovery/segment-searches.ts',
+    file: 'supervisor/runtime/recovery/segment-searches.ts',
     from: 'const known = await this.underPresentName(segmentId);',
     to: 'const known = await remote.watermark(this.owner.identity, segmentId);',
     test: AT_START,
   },
   {
     what: 'restore: the cursor passes a duplicate without evidence',
-    file: 'runtime/restores/witnessed-producers.ts',
+    file: 'supervisor/runtime/restores/witnessed-producers.ts',
     from: 'return UNEXPLAINED;',
     to: 'return answer;',
     test: AT_START,
   },
   {
     what: 'restore: a check does not look for the floors of a pruned segment',
-    file: 'runtime/restores/lost-copies.ts',
+    file: 'supervisor/runtime/restores/lost-copies.ts',
     from: 'lostFloors.length > 0',
     to: 'false',
-    test: 'runtime/restores/restored-floors.test.ts',
+    test: 'supervisor/runtime/restores/restored-floors.test.ts',
   },
   {
     what: 'restore: a lost chunk does not become evidence',
-    file: 'runtime/restores/witnessed-producers.ts',
+    file: 'supervisor/runtime/restores/witnessed-producers.ts',
     from: 'isLost && answers === 1',
     to: 'false',
-    test: 'runtime/restores/restored-chunks.test.ts',
+    test: 'supervisor/runtime/restores/restored-chunks.test.ts',
   },
   {
     what: 'restore: a send does not name the last hidden copy',
     file: HIDDEN,
     from: 'return this.last.get(segmentId);',
     to: 'return undefined;',
-    test: 'runtime/restores/restored-chunks.test.ts',
+    test: 'supervisor/runtime/restores/restored-chunks.test.ts',
   },
   {
     what: 'restore: an heir is not asked for a hidden copy',
     file: HIDDEN,
     from: 'this.dueInHeirs.set(',
     to: 'void (',
-    test: 'runtime/restores/restored-chunks.test.ts',
+    test: 'supervisor/runtime/restores/restored-chunks.test.ts',
   },
   {
     what: 'restore: a cursor keeps no floor for a hidden copy',
@@ -355,7 +355,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a held floor is not compared with the last send of its window',
-    file: 'runtime/restores/lost-copies.ts',
+    file: 'supervisor/runtime/restores/lost-copies.ts',
     from: 'if (held === undefined) return false;',
     to: 'if (true) return false;',
     test: GIVEN_UP,
@@ -363,7 +363,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a window without `last` seems to lack its hidden copies',
-    file: 'runtime/restores/lost-copies.ts',
+    file: 'supervisor/runtime/restores/lost-copies.ts',
     from: 'return last === null ?',
     to: 'return !last ?',
     test: GIVEN_UP,
@@ -371,28 +371,28 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: the hidden copies of a child do not explain a forgotten parent',
-    file: 'runtime/restores/forgotten-sources.ts',
+    file: 'supervisor/runtime/restores/forgotten-sources.ts',
     from: 'await copies.hiddenCopies()',
     to: '[]',
     test: FORGOTTEN_CHUNKS,
   },
   {
     what: 'restore: a hidden copy from just after a restore explains the lost copy of a parent',
-    file: 'core/replication/continuity/forgotten-sources.ts',
+    file: 'supervisor/core/replication/continuity/forgotten-sources.ts',
     from: "'position' in copy ? passed : hidden",
     to: 'hidden',
     test: FORGOTTEN_CHUNKS,
   },
   {
     what: 'restore: a child that a restore has met at its start explains the lost copy of a parent',
-    file: 'runtime/restores/forgotten-sources.ts',
+    file: 'supervisor/runtime/restores/forgotten-sources.ts',
     from: ' || isRestoredAtStart(record)',
     to: '',
     test: FORGOTTEN_CHUNKS,
   },
   {
     what: 'restore: a floor of a child explains a missing copy in the whole range of its segment',
-    file: 'runtime/restores/lost-copies.ts',
+    file: 'supervisor/runtime/restores/lost-copies.ts',
     from: 'range: mark.range,',
     to: 'range,',
     test: FORGOTTEN_CHUNKS,
@@ -413,15 +413,15 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a watermark between two overlapping chunked messages is no evidence',
-    file: 'runtime/restores/evidence.ts',
+    file: 'supervisor/runtime/restores/evidence.ts',
     from: 'else if (completeTo && ',
     to: 'else if (false && ',
-    test: 'runtime/restores/restored-chunks.test.ts',
+    test: 'supervisor/runtime/restores/restored-chunks.test.ts',
     title: 'overlapping',
   },
   {
     what: 'restore: the first send after a restart does not name the hidden copy of the cursor',
-    file: 'runtime/restores/evidence.ts',
+    file: 'supervisor/runtime/restores/evidence.ts',
     from: 'later(stored, this.hidden',
     to: 'later(undefined, this.hidden',
     test: GIVEN_UP,
@@ -429,10 +429,10 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: the cursor goes back only to the middle of a chunked message',
-    file: 'runtime/restores/lost-copies.ts',
+    file: 'supervisor/runtime/restores/lost-copies.ts',
     from: 'cut === undefined ? upTo',
     to: 'true ? upTo',
-    test: 'runtime/restores/restored-read-back.test.ts',
+    test: 'supervisor/runtime/restores/restored-read-back.test.ts',
     title: 'from its first chunk',
   },
   {
@@ -452,17 +452,17 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: the last send under a new producer name is dropped',
-    file: 'runtime/restores/producer-names.ts',
+    file: 'supervisor/runtime/restores/producer-names.ts',
     from: '{ ...older, ...last }',
     to: 'older',
     test: SOURCE_CHUNKS,
   },
   {
     what: 'restore: a sealed window with only hidden copies counts as empty',
-    file: 'runtime/restores/empty-windows.ts',
+    file: 'supervisor/runtime/restores/empty-windows.ts',
     from: ' || result.last?.position !== undefined',
     to: '',
-    test: 'runtime/restores/empty-windows.test.ts',
+    test: 'supervisor/runtime/restores/empty-windows.test.ts',
   },
   {
     what: 'restore: one early message makes all messages leftovers',
@@ -480,7 +480,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a segment has a recovery point before its start',
-    file: 'runtime/segment/driver.ts',
+    file: 'supervisor/runtime/segment/driver.ts',
     from: 'this.knowsStart && this.checker',
     to: 'this.checker',
     test: RECOVERY_POINT,
@@ -494,7 +494,7 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a segment keeps its recovery point after it has found a restore',
-    file: 'runtime/replicator/topic-replicator.ts',
+    file: 'supervisor/runtime/replicator/topic-replicator.ts',
     from: 'this.hasFoundRestore = true;',
     to: '',
     test: RECOVERY_POINT,
@@ -508,17 +508,17 @@ export const TESTED_RESTORE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'restore: a new segment that waits for its parent has no recovery point',
-    file: 'runtime/replicator/status.ts',
+    file: 'supervisor/runtime/replicator/status.ts',
     from: 'isUnsent || ',
     to: '',
     test: RECOVERY_POINT,
   },
   {
     what: 'restore: a window forgets its sources in the order of their first entries',
-    file: 'adapters/storage/window-size.ts',
+    file: 'supervisor/adapters/storage/window-size.ts',
     from: '.sort((a, b) => a.by - b.by)',
     to: '',
-    test: 'adapters/storage/many-sources.test.ts',
+    test: 'supervisor/adapters/storage/many-sources.test.ts',
     title: 'replaced first',
   },
 ];

@@ -8,7 +8,7 @@ const auditAct = 'world/standby/audit-act/stories.slow.test.ts';
 export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'standby world: a standby stays a mirror although its consumers acknowledge',
-    file: 'core/subscriptions/standby-rule.ts',
+    file: 'supervisor/core/subscriptions/standby-rule.ts',
     from: "if (isUsed(one)) return stopped('used');",
     to: '',
     test,
@@ -38,7 +38,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'standby world: messages that were deleted before their comparison raise no problem',
-    file: 'core/health/conditions.ts',
+    file: 'supervisor/core/health/conditions.ts',
     from: 'if (unverified !== undefined)',
     to: 'if (false)',
     test: auditAct,
@@ -53,7 +53,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'standby world: a direction without a replicator counts as a one-way setup',
-    file: 'core/comparison/expected-directions.ts',
+    file: 'supervisor/core/comparison/expected-directions.ts',
     from: "({ type: 'stopped', sign,",
     to: "({ type: 'notApplicable', sign,",
     test,
@@ -68,7 +68,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'standby world: verify takes each missing copy for one without a position',
-    file: 'core/comparison/absences.ts',
+    file: 'supervisor/core/comparison/absences.ts',
     from: 'brokerCopies?.mayBeUnplaced(original.segment, position)',
     to: 'brokerCopies',
     test,
@@ -110,7 +110,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'disaster screen: a new process overlooks a failover',
-    file: 'runtime/supervisor/health.ts',
+    file: 'supervisor/runtime/supervisor/health.ts',
     from: 'this.outages.withSilentStandbys(topic)',
     to: 'topic',
     test: 'pulsar/cli/status/disaster.slow.test.ts',
@@ -118,7 +118,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'stories: a pattern takes over the subscription of a standby',
-    file: 'core/subscriptions/standby-rule.ts',
+    file: 'supervisor/core/subscriptions/standby-rule.ts',
     from: 'isByPattern || !one.remembersConsumers',
     to: 'false',
     test: 'world/stories/rule.slow.test.ts',
@@ -126,7 +126,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'stories: a listed name takes over the subscription of an idle job',
-    file: 'core/subscriptions/standby-rule.ts',
+    file: 'supervisor/core/subscriptions/standby-rule.ts',
     from: 'isByPattern || !one.remembersConsumers',
     to: 'isByPattern',
     test: 'world/scalable-standby.slow.test.ts',
@@ -142,7 +142,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'stories: resync applies a position from before a replay',
-    file: 'runtime/subscriptions/failover/resync.ts',
+    file: 'supervisor/runtime/subscriptions/failover/resync.ts',
     from: 'left >= needed',
     to: 'true',
     test: 'world/stories/rule.slow.test.ts',
@@ -166,7 +166,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'standby world: the balance counts nothing',
-    file: 'core/subscriptions/surplus.ts',
+    file: 'supervisor/core/subscriptions/surplus.ts',
     from: 'this.messages = messages;',
     to: '',
     test: written,
@@ -190,7 +190,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'stories: a mirror whose subscription has returned asks for no decision',
-    file: 'core/subscriptions/standby-rule.ts',
+    file: 'supervisor/core/subscriptions/standby-rule.ts',
     from: "one.hasNewOriginal && one.difference !== 'none'",
     to: 'false',
     test: 'pulsar/classic/sync/standby-balance.slow.test.ts',
@@ -238,7 +238,7 @@ export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'stories: a scalable mirror follows a subscription that has returned',
-    file: 'core/subscriptions/cluster-roles.ts',
+    file: 'supervisor/core/subscriptions/cluster-roles.ts',
     from: "original === 'absent' ? roles.mirrors : roles.orphans",
     to: 'undefined',
     test: 'world/stories/scalable.slow.test.ts',

@@ -5,7 +5,7 @@ type Change = readonly [what: string, file: string, from: string, to: string];
 
 const changeOf = ([what, file, from, to]: Change) => ({
   what: `supervisor: ${what}`,
-  file: `runtime/supervisor/${file}.ts`,
+  file: `supervisor/runtime/supervisor/${file}.ts`,
   from,
   to,
 });
@@ -15,7 +15,7 @@ function simulated(breaks: readonly string[], ...change: Change): Mutant {
 }
 
 function tested(...change: Change): TestedMutant {
-  return { ...changeOf(change), test: 'runtime/supervisor/supervisor.test.ts' };
+  return { ...changeOf(change), test: 'supervisor/runtime/supervisor/supervisor.test.ts' };
 }
 
 const STALLS = ['delivery', 'progress', 'layouts'];
@@ -278,18 +278,18 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
   tested('the controllers of one lease have the same term', 'leadership', 'controllers++', 'controllers'),
   {
     what: 'a divided batch gets the parts of another one',
-    file: 'runtime/division/threads.ts',
+    file: 'supervisor/runtime/division/threads.ts',
     from: 'onPlan(own[index] as',
     to: 'onPlan(own[own.length - 1 - index] as',
-    test: 'runtime/division/division.slow.test.ts',
+    test: 'supervisor/runtime/division/division.slow.test.ts',
   },
   {
     ...tested('sleep: a lost watch leaves the proof', 'sleep/watches', 'this.disprove(row.share);', ''),
-    test: 'runtime/supervisor/sleep.test.ts',
+    test: 'supervisor/runtime/supervisor/sleep.test.ts',
   },
   {
     what: 'supervisor: sleep: a topic rests before its reader has judged the gap',
-    file: 'runtime/segment/driver.ts',
+    file: 'supervisor/runtime/segment/driver.ts',
     from: 'this.context.source.idleness.waitsAfter(this.segment.segmentId, stored)',
     to: 'true',
     test: 'pulsar/adapter/source/ledgers.slow.test.ts',
@@ -317,7 +317,7 @@ export const TESTED_SUPERVISOR_MUTANTS: readonly TestedMutant[] = [
   },
   {
     ...tested('sleep: a topic keeps two owners after new settings', 'sleep/shares', "this.basis = '';", ''),
-    test: 'runtime/supervisor/sleep.test.ts',
+    test: 'supervisor/runtime/supervisor/sleep.test.ts',
   },
   tested('a leader never resigns', 'leadership', 'controllers >= CONTROLLERS_PER_LEASE / 2', 'false'),
   tested('a direction may name an unknown cluster', 'settings', 'checkDirections(entry, settings, clusters);', ''),

@@ -38,7 +38,7 @@ export const SWEEP_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'sweep: end goes on without restoring the scaling',
-    file: 'runtime/operations/end.ts',
+    file: 'supervisor/runtime/operations/end.ts',
     from: 'allowAutomaticMerges(topic, cluster)',
     to: 'allowAutomaticMerges(topic, cluster).catch(() => false)',
     test,

@@ -1,7 +1,7 @@
 /** Deliberate errors in the code that moves consumers. The simulated consumers must notice each of them. */
 
-const TRACKER = 'core/subscriptions/failover/standby-tracker.ts';
-const HISTORY = 'core/subscriptions/history.ts';
+const TRACKER = 'supervisor/core/subscriptions/failover/standby-tracker.ts';
+const HISTORY = 'supervisor/core/subscriptions/history.ts';
 
 const CHANGES = [
   {
@@ -18,31 +18,31 @@ const CHANGES = [
   },
   {
     what: 'the announced repeats count entries instead of messages',
-    file: 'runtime/subscriptions/failover/counter.ts',
+    file: 'supervisor/runtime/subscriptions/failover/counter.ts',
     from: 'this.messages += countMessages(bytes);',
     to: 'this.messages++;',
   },
   {
     what: 'one surviving part of a batch makes the whole batch count as found',
-    file: 'core/subscriptions/switch/unacknowledged.ts',
+    file: 'supervisor/core/subscriptions/switch/unacknowledged.ts',
     from: "if (found === 'all') continue;",
     to: 'if (found !== undefined) continue;',
   },
   {
     what: 'entries that were lost before they were replicated count as received',
-    file: 'core/subscriptions/arrivals.ts',
+    file: 'supervisor/core/subscriptions/arrivals.ts',
     from: 'return incompleteUpTo === undefined ? skipped :',
     to: 'return true ? skipped :',
   },
   {
     what: 'a failover acknowledges messages that never reached the lost cluster',
-    file: 'runtime/subscriptions/failover/failover.ts',
+    file: 'supervisor/runtime/subscriptions/failover/failover.ts',
     from: 'hasArrived(source, standby.arrivals, entry, origin)',
     to: 'true',
   },
   {
     what: 'a switch waits for the cursor to pass the markers at the end of a segment',
-    file: 'runtime/subscriptions/arrival.ts',
+    file: 'supervisor/runtime/subscriptions/arrival.ts',
     from: 'return this.awaited === undefined;',
     to: 'return false;',
   },
@@ -70,19 +70,19 @@ const HISTORY_CHANGES = [
   },
   {
     what: 'copies that a restored cluster has lost count as stored until a replicator notices',
-    file: 'runtime/subscriptions/history.ts',
+    file: 'supervisor/runtime/subscriptions/history.ts',
     from: 'hasReached(result.watermark, copy.position)',
     to: 'true',
   },
   {
     what: 'the messages that a third cluster has forgotten count as sent',
-    file: 'runtime/subscriptions/history.ts',
+    file: 'supervisor/runtime/subscriptions/history.ts',
     from: '...outsideOf(third), ',
     to: '',
   },
   {
     what: 'a follower does not notice that other entries have the positions that it has counted',
-    file: 'runtime/subscriptions/failover/counter.ts',
+    file: 'supervisor/runtime/subscriptions/failover/counter.ts',
     from: 'witness && (await entryOn',
     to: 'undefined && (await entryOn',
   },
@@ -104,13 +104,13 @@ const ADAPTER_CHANGES = [
   },
 ];
 
-const ROLES = 'core/subscriptions/cluster-roles.ts';
+const ROLES = 'supervisor/core/subscriptions/cluster-roles.ts';
 
 /** Errors in how the rule of syncing gets its facts, and in who obeys it. */
 const ROLE_CHANGES = [
   {
     what: 'a standby that is no mirror is advanced',
-    file: 'runtime/subscriptions/failover/follower-session.ts',
+    file: 'supervisor/runtime/subscriptions/failover/follower-session.ts',
     from: 'if (!followed.watch.allows.advance) return;',
     to: '',
     title: 'regions that both consume',
@@ -120,11 +120,11 @@ const ROLE_CHANGES = [
     file: ROLES,
     from: ', ...used.map(({ cluster }) => cluster)',
     to: '',
-    test: 'core/subscriptions/cluster-roles.test.ts',
+    test: 'supervisor/core/subscriptions/cluster-roles.test.ts',
   },
   {
     what: 'the setting active overrules a stored role',
-    file: 'runtime/subscriptions/failover/role-watch.ts',
+    file: 'supervisor/runtime/subscriptions/failover/role-watch.ts',
     from: 'stored: before.active,',
     to: 'stored: setting ?? before.active,',
     title: 'no setting is stronger',
@@ -138,7 +138,7 @@ const ROLE_CHANGES = [
   },
   {
     what: 'a resync does not rewind the standby',
-    file: 'runtime/subscriptions/failover/resync.ts',
+    file: 'supervisor/runtime/subscriptions/failover/resync.ts',
     from: 'await to.roles?.rewind(subscription);',
     to: '',
     title: 'a resync ends it',
@@ -146,44 +146,44 @@ const ROLE_CHANGES = [
 ];
 
 export const SWITCHING_MUTANTS = [
-  ...ROLE_CHANGES.map((change) => ({ ...change, test: change.test ?? 'adapters/storage/standby.test.ts' })),
+  ...ROLE_CHANGES.map((change) => ({ ...change, test: change.test ?? 'supervisor/adapters/storage/standby.test.ts' })),
   {
     what: 'the creation time of a topic is forgotten with its first segment',
-    file: 'runtime/replicator/deleted-segments.ts',
+    file: 'supervisor/runtime/replicator/deleted-segments.ts',
     from: 'id !== 0 && ',
     to: '',
-    test: 'runtime/replicator/omissions.test.ts',
+    test: 'supervisor/runtime/replicator/omissions.test.ts',
   },
   {
     what: 'a switch does not wait for a replication that has not started',
-    file: 'runtime/subscriptions/arrival.ts',
+    file: 'supervisor/runtime/subscriptions/arrival.ts',
     from: 'if (end === undefined || record?.drained',
     to: 'if (end === undefined || records.size === 0 || record?.drained',
-    test: 'runtime/subscriptions/arrival.test.ts',
+    test: 'supervisor/runtime/subscriptions/arrival.test.ts',
   },
   {
     what: 'the holes that earlier consumers left are ignored when an ordered consumer takes over',
     file: TRACKER,
     from: ' && known.since <= number',
     to: '',
-    test: 'core/subscriptions/standby-tracker.test.ts',
+    test: 'supervisor/core/subscriptions/standby-tracker.test.ts',
   },
   {
     what: 'a segment that was deleted unread counts as consumed',
     file: TRACKER,
     from: 'return segments.size < nextSegmentId &&',
     to: 'return false &&',
-    test: 'core/subscriptions/standby-tracker.test.ts',
+    test: 'supervisor/core/subscriptions/standby-tracker.test.ts',
   },
   {
     what: 'consumers that once acknowledged in order are assumed to do so for ever',
     file: TRACKER,
     from: 'known.id === cumulativeConsumer && ',
     to: '',
-    test: 'core/subscriptions/standby-tracker.test.ts',
+    test: 'supervisor/core/subscriptions/standby-tracker.test.ts',
   },
   ...CHANGES.map((change) => ({ ...change, test: 'simulator/switching.heavy.test.ts' })),
-  ...HISTORY_CHANGES.map((change) => ({ ...change, test: 'adapters/storage/switch-history.test.ts' })),
+  ...HISTORY_CHANGES.map((change) => ({ ...change, test: 'supervisor/adapters/storage/switch-history.test.ts' })),
   ...ADAPTER_CHANGES.map((change) => ({
     ...change,
     test: 'pulsar/adapter/subscriptions/subscription-cluster.test.ts',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { backoffMs, withJitter } from '../../src/modules/backoff.js';
 import { Backoff, pollUntil, sleepOrAbort, systemClock } from '../../src/platform/index.js';
-import type { Clock } from '../../src/ports/index.js';
+import type { Clock } from '../../src/supervisor/ports/index.js';
 
 const { signal } = new AbortController();
 const limits = { initialMs: 100, maxMs: 1_000 };

@@ -1,7 +1,7 @@
 /** The status in the simulator. `npm run simulate -- --health` runs more seeds. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { splitSegment } from '../../src/modules/layout/index.js';
-import { StepBackCheck } from '../../src/runtime/restores/check.js';
+import { StepBackCheck } from '../../src/supervisor/runtime/restores/check.js';
 import { simulateHealth } from './health/index.js';
 import { checkStatus } from './health/invariants.js';
 import { KNOWN_FAULT } from './health/known-fault.js';

@@ -2,7 +2,7 @@ import type { SourcePosition } from 'isthmus';
 import type { MemoryRemoteOptions, MemoryTopic } from 'isthmus/adapters/memory';
 import { type RemoteTopicSetup, testRemoteTopic } from 'isthmus/testing';
 import type { SegmentIdentity } from '../../src/modules/dedup-keys/index.js';
-import type { RemoteProducer, RemoteTopic, Send, SendResult } from '../../src/ports/index.js';
+import type { RemoteProducer, RemoteTopic, Send, SendResult } from '../../src/supervisor/ports/index.js';
 import { newTopic, remoteSetup } from './memory-suites.js';
 import { verdictOf } from './verdict.js';
 

@@ -1,8 +1,16 @@
 /** Runs a topic creator through each kind of creation, on clusters in memory. */
 import { createTopicCreator, type TopicAdmin } from 'isthmus';
 import { expect } from 'vitest';
-import type { Creation } from '../../src/core/topic-creation/index.js';
-import { createOn, IdleReplicator, PLAIN, partitioned, scalable, Turns, topic } from '../core/topic-creation/turns.js';
+import type { Creation } from '../../src/supervisor/core/topic-creation/index.js';
+import {
+  createOn,
+  IdleReplicator,
+  PLAIN,
+  partitioned,
+  scalable,
+  Turns,
+  topic,
+} from '../supervisor/core/topic-creation/turns.js';
 import { adding } from '../testing/topic-admins.js';
 
 /** The topic on the source, the one on the destination, and the partitions that the destination has lost. */

@@ -1,7 +1,7 @@
 /** Random cursors for property tests. */
 import * as fc from 'fast-check';
 import { comparePositions, formatSourcePosition } from '../../src/modules/entry/index.js';
-import type { CursorRecord } from '../../src/ports/index.js';
+import type { CursorRecord } from '../../src/supervisor/ports/index.js';
 import { arbSourcePosition } from '../../src/testing/positions.js';
 
 type Fields = Required<CursorRecord>;

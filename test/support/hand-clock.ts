@@ -1,5 +1,5 @@
 /** A clock whose time changes only when a test changes it. */
-import type { Clock } from '../../src/ports/index.js';
+import type { Clock } from '../../src/supervisor/ports/index.js';
 
 export class HandClock implements Clock {
   private readonly sleepers = new Set<{ readonly atMs: number; readonly wake: () => void }>();

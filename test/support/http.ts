@@ -3,8 +3,8 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 import type { PeerState } from '../../src/modules/merge-rule/internal.js';
-import type { ExchangeHandler } from '../../src/ports/index.js';
 import type { ExchangeRequest, ExchangeResult } from '../../src/replication/convergence/index.js';
+import type { ExchangeHandler } from '../../src/supervisor/ports/index.js';
 
 /** Starts a server that ends with the test, and returns its address without a path. */
 export async function serve(listener: RequestListener): Promise<string> {

@@ -3,7 +3,7 @@
  * cases of Pulsar 5.0. For example, a classic and a scalable topic can have the same name.
  */
 
-import { type Creation, type LookUp, splitPartitionName } from '../../src/core/topic-creation/index.js';
+import { type Creation, type LookUp, splitPartitionName } from '../../src/supervisor/core/topic-creation/index.js';
 import type {
   CreationResult,
   ListedSegment,
@@ -11,7 +11,7 @@ import type {
   TopicAttributes,
   TopicLookUps,
   TopicName,
-} from '../../src/ports/index.js';
+} from '../../src/supervisor/ports/index.js';
 
 export interface AdminCall {
   readonly caller: string;

@@ -3,9 +3,9 @@
  * ends with a marker that no read returns. The ledger id of a position is the partition plus one.
  */
 import { createLayout, type EntrySource, entryChecksum, joinBuffers, type SourcePosition, writeEntry } from 'isthmus';
-import { firstEntries } from '../../src/core/replication/index.js';
 import { hasReached, isSameEntry, type MessageFields } from '../../src/modules/entry/index.js';
 import { Notifier } from '../../src/platform/index.js';
+import { firstEntries } from '../../src/supervisor/core/replication/index.js';
 
 const OFFSETS_OF_ENTRY = 3n;
 

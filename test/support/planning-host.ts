@@ -1,6 +1,6 @@
-import type { MemoryTopic } from '../../src/adapters/memory/index.js';
 import { IsthmusError } from '../../src/modules/errors.js';
-import type { LayoutReader, PlanningSegmentHost } from '../../src/ports/index.js';
+import type { MemoryTopic } from '../../src/supervisor/adapters/memory/index.js';
+import type { LayoutReader, PlanningSegmentHost } from '../../src/supervisor/ports/index.js';
 import { executeOperation } from './execute-operation.js';
 
 /** Lets a layout controller change a topic in memory, but only with the operations that an unmodified Pulsar broker has. */

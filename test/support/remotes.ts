@@ -1,5 +1,5 @@
 /** Changes the results of sends to a remote for tests. */
-import type { RemoteTopic, Send, SendResult } from '../../src/ports/index.js';
+import type { RemoteTopic, Send, SendResult } from '../../src/supervisor/ports/index.js';
 
 /**
  * Intercepts a send. Return undefined to forward it to the remote as usual. Return a result to fake the remote's response; the

@@ -3,9 +3,9 @@
  * request, and gets the answer as an event. Most generated events answer the given requests. Some are late or repeated answers.
  */
 import * as fc from 'fast-check';
-import type { SegmentEffect, SegmentEvent } from '../../src/core/replication/index.js';
 import type { SourcePosition } from '../../src/modules/entry/index.js';
-import type { RemoteSupport, RemoteTopicLayout, StoredEntry } from '../../src/ports/index.js';
+import type { SegmentEffect, SegmentEvent } from '../../src/supervisor/core/replication/index.js';
+import type { RemoteSupport, RemoteTopicLayout, StoredEntry } from '../../src/supervisor/ports/index.js';
 import { arbAnyEntry } from './entries.js';
 import { arbSendResult } from './remote-values.js';
 import {

@@ -3,8 +3,14 @@
  * it, and can crash. Each request of the machine is printed as a line and answered immediately. A test can hold back some kinds
  * of answers (`held`), and give them later.
  */
-import { type MemoryRemoteOptions, MemoryTopic } from '../../src/adapters/memory/index.js';
-import type { FoundCopy } from '../../src/core/replication/index.js';
+
+import type { SegmentIdentity } from '../../src/modules/dedup-keys/index.js';
+import type { SourcePosition } from '../../src/modules/entry/index.js';
+import type { SourceSegment } from '../../src/modules/fit-checks/index.js';
+import { type Layout, splitSegment } from '../../src/modules/layout/index.js';
+import { FULL_RANGE } from '../../src/modules/ring/index.js';
+import { type MemoryRemoteOptions, MemoryTopic } from '../../src/supervisor/adapters/memory/index.js';
+import type { FoundCopy } from '../../src/supervisor/core/replication/index.js';
 import {
   newCounters,
   type Recovery,
@@ -13,7 +19,7 @@ import {
   type SegmentOptions,
   SegmentReplicator,
   type SegmentWait,
-} from '../../src/core/replication/index.js';
+} from '../../src/supervisor/core/replication/index.js';
 import {
   effectText,
   foundText,
@@ -21,12 +27,7 @@ import {
   resultText,
   sendText as textOfSend,
   timeText,
-} from '../../src/core/replication/trace/transcript.js';
-import type { SegmentIdentity } from '../../src/modules/dedup-keys/index.js';
-import type { SourcePosition } from '../../src/modules/entry/index.js';
-import type { SourceSegment } from '../../src/modules/fit-checks/index.js';
-import { type Layout, splitSegment } from '../../src/modules/layout/index.js';
-import { FULL_RANGE } from '../../src/modules/ring/index.js';
+} from '../../src/supervisor/core/replication/trace/transcript.js';
 import type {
   CursorRecord,
   CursorStore,
@@ -37,8 +38,8 @@ import type {
   Send,
   SendResult,
   StoredEntry,
-} from '../../src/ports/index.js';
-import { readBackSegment } from '../../src/runtime/recovery/search.js';
+} from '../../src/supervisor/ports/index.js';
+import { readBackSegment } from '../../src/supervisor/runtime/recovery/search.js';
 import { codecs } from './codecs.js';
 import { nameKey, waitText } from './stage-text.js';
 

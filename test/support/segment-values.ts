@@ -3,6 +3,9 @@
  * options.
  */
 import * as fc from 'fast-check';
+import type { Codecs, SourcePosition } from '../../src/modules/entry/index.js';
+import { comparePositions } from '../../src/modules/entry/index.js';
+import type { Layout } from '../../src/modules/layout/index.js';
 import {
   FAILURES,
   type Failure,
@@ -11,11 +14,13 @@ import {
   type LaneStop,
   type Recovery,
   type SegmentOptions,
-} from '../../src/core/replication/index.js';
-import type { Codecs, SourcePosition } from '../../src/modules/entry/index.js';
-import { comparePositions } from '../../src/modules/entry/index.js';
-import type { Layout } from '../../src/modules/layout/index.js';
-import type { RemoteSupport, RemoteTopicLayout, SchemaTranslation, StoredEntry } from '../../src/ports/index.js';
+} from '../../src/supervisor/core/replication/index.js';
+import type {
+  RemoteSupport,
+  RemoteTopicLayout,
+  SchemaTranslation,
+  StoredEntry,
+} from '../../src/supervisor/ports/index.js';
 import { arbLayout, arbLayoutHistory, describeSegments, layoutAfter, printedAs } from '../../src/testing/layouts.js';
 import { arbSourcePosition } from '../../src/testing/positions.js';
 import { arbRectangle, arbRemoteLayout, type RemoteLayoutOptions } from './remote-values.js';

@@ -1,9 +1,10 @@
 /** Text formatting for tests: message keys, stored entries, and the reasons why replication of a segment is waiting. */
-import type { MemoryTopic } from '../../src/adapters/memory/index.js';
-import type { SegmentWait } from '../../src/core/replication/index.js';
-import * as transcript from '../../src/core/replication/trace/transcript.js';
+
 import { type Entry, parseEntry, SOURCE_POSITION_PROPERTY } from '../../src/modules/entry/index.js';
 import { formatRange, hashKey } from '../../src/modules/ring/index.js';
+import type { MemoryTopic } from '../../src/supervisor/adapters/memory/index.js';
+import type { SegmentWait } from '../../src/supervisor/core/replication/index.js';
+import * as transcript from '../../src/supervisor/core/replication/trace/transcript.js';
 import { codecs } from './codecs.js';
 
 export function waitText(wait: SegmentWait): string {

@@ -1,7 +1,7 @@
 /** Runs the acceptance suite for cursor stores on faulty stores. The suite must fail and name the broken rule. */
 import { testCursorStore } from 'isthmus/testing';
 import { expect, it } from 'vitest';
-import type { CursorRecord, CursorStore, CursorWrite } from '../../src/ports/index.js';
+import type { CursorRecord, CursorStore, CursorWrite } from '../../src/supervisor/ports/index.js';
 import { verdictOf } from '../support/verdict.js';
 
 type Disk = Map<number, CursorRecord>;

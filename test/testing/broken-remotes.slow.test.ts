@@ -1,6 +1,6 @@
 /** Runs the acceptance suite for remotes on faulty remotes. The suite must fail and name the broken rule. */
 import { expect, it } from 'vitest';
-import type { RemoteTopicLayout, Send } from '../../src/ports/index.js';
+import type { RemoteTopicLayout, Send } from '../../src/supervisor/ports/index.js';
 import { type Defect, inProducers, inResults, inSending, renamed, verdictOn } from '../support/broken-remote.js';
 
 const inLayouts =

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { Layout, SourcePosition } from 'isthmus';
 import { type EntrySourceSetup, testEntrySource } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
-import type { EntrySource, StoredEntry } from '../../src/ports/index.js';
+import type { EntrySource, StoredEntry } from '../../src/supervisor/ports/index.js';
 import { newTopic, sourceSetup } from '../support/memory-suites.js';
 import { fullPartitionHost } from '../support/partition-host.js';
 import { verdictOf } from '../support/verdict.js';

@@ -4,7 +4,7 @@
  */
 import { type DedupFloor, DedupWindow } from 'isthmus/core';
 import { expect, it } from 'vitest';
-import type { Send } from '../../src/ports/index.js';
+import type { Send } from '../../src/supervisor/ports/index.js';
 import { type Defect, inResults, inSending, renamed, verdictOn } from '../support/broken-remote.js';
 
 const offering = (change: (sent: Send) => Send): Defect => inSending((producer, sent) => producer.send(change(sent)));

@@ -2,7 +2,7 @@
 import { systemClock } from 'isthmus';
 import { seededRandom, testClock, testRandom } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
-import type { Clock } from '../../src/ports/index.js';
+import type { Clock } from '../../src/supervisor/ports/index.js';
 import { HandClock } from '../support/hand-clock.js';
 import { verdictOf } from '../support/verdict.js';
 

@@ -1,8 +1,8 @@
 /** Broken adapters must fail the suite of `LoadSource`, each with the rule that it breaks. */
 import { type LoadSourceSetup, testLoadSource } from 'isthmus/testing';
 import { expect, it } from 'vitest';
-import type { LoadSource } from '../../src/ports/index.js';
 import type { SegmentLoad } from '../../src/replication/convergence/index.js';
+import type { LoadSource } from '../../src/supervisor/ports/index.js';
 import { verdictOf } from '../support/verdict.js';
 
 const nowMs = 1_700_000_000_000;

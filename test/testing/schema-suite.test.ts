@@ -4,7 +4,7 @@
  */
 import { testSchemaTranslator } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
-import type { SchemaTranslation } from '../../src/ports/index.js';
+import type { SchemaTranslation } from '../../src/supervisor/ports/index.js';
 import { verdictOf } from '../support/verdict.js';
 import { type Change, inMemory, versionOf } from './schema-translators.js';
 

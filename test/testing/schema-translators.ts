@@ -1,8 +1,8 @@
 /** Pulsar's translator of schema versions between two brokers in memory, as a setup for its suite. */
 import type { SchemaTranslatorSetup } from 'isthmus/testing';
-import type { SchemaTranslator } from '../../src/ports/index.js';
 import { SERVER_ERROR, type TopicSchema } from '../../src/pulsar/adapter/protocol/index.js';
 import { schemaTranslator } from '../../src/pulsar/adapter/topic/schema.js';
+import type { SchemaTranslator } from '../../src/supervisor/ports/index.js';
 import { ModelBroker } from '../pulsar/adapter/model-broker.js';
 
 const SOURCE = 'topic://public/default/x';

@@ -2,7 +2,7 @@
 
 import { testTopicAdmin } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
-import type { TopicLookUps } from '../../src/ports/index.js';
+import type { TopicLookUps } from '../../src/supervisor/ports/index.js';
 import type { MemoryTopicAdmins } from '../support/memory-topic-admins.js';
 import { type Change, inMemory, isNone, verdict } from './topic-admins.js';
 

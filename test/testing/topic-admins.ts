@@ -1,7 +1,13 @@
 /** In-memory implementations of `TopicAdmin` for the tests of its suite: correct ones, and ones with replaced methods. */
 
 import { type TopicAdminSetup, testTopicAdmin } from 'isthmus/testing';
-import type { CreationResult, TopicAdmin, TopicAttributes, TopicLookUps, TopicName } from '../../src/ports/index.js';
+import type {
+  CreationResult,
+  TopicAdmin,
+  TopicAttributes,
+  TopicLookUps,
+  TopicName,
+} from '../../src/supervisor/ports/index.js';
 import { type AdminFault, MemoryTopicAdmins } from '../support/memory-topic-admins.js';
 import { verdictOf } from '../support/verdict.js';
 

@@ -1,7 +1,7 @@
 /** A `TopicAdmin` whose calls to create topics are broken must fail its suite, with the rule that it breaks. */
 import { expect, it } from 'vitest';
-import type { Creation } from '../../src/core/topic-creation/index.js';
-import type { CreationResult, TopicAdmin, TopicName } from '../../src/ports/index.js';
+import type { Creation } from '../../src/supervisor/core/topic-creation/index.js';
+import type { CreationResult, TopicAdmin, TopicName } from '../../src/supervisor/ports/index.js';
 import type { MemoryTopicAdmins } from '../support/memory-topic-admins.js';
 import { type Change, DONE, isNone, verdict } from './topic-admins.js';
 

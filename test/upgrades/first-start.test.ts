@@ -4,8 +4,8 @@ import type { createReplicator } from 'isthmus';
 import { formatCursor, parseCursor } from 'isthmus/core';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { installRelease, LAST_RELEASE, type Release } from '../../scripts/releases.js';
-import type { CursorStore } from '../../src/ports/index.js';
-import { OldTopicStage, type StageOptions } from '../runtime/recovery/old-topic-stage.js';
+import type { CursorStore } from '../../src/supervisor/ports/index.js';
+import { OldTopicStage, type StageOptions } from '../supervisor/runtime/recovery/old-topic-stage.js';
 
 const MESSAGES = 10;
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { RELEASES } from '../../scripts/releases.js';
 import { MoveRecords } from '../../src/pulsar/adapter/move/record.js';
 import { directionNames, keeperOf } from '../../src/pulsar/adapter/topic/direction-names.js';
-import { PREPARATION } from '../../src/runtime/cutover/preparation.js';
+import { PREPARATION } from '../../src/supervisor/runtime/cutover/preparation.js';
 import { sampleOf, stateWith } from './sample-state.js';
 import { GROUP, PREPARED } from './sample-values.js';
 

@@ -7,13 +7,13 @@ import { buildSync } from 'esbuild';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { sourceOf } from '../../scripts/package/sources.js';
 import { checkOut, LAST_RELEASE } from '../../scripts/releases.js';
-import { CLUSTER_ROLES, joinRoles, NO_ROLES } from '../../src/core/subscriptions/cluster-roles.js';
-import { formatStandbyPosition } from '../../src/core/subscriptions/index.js';
 import { systemClock } from '../../src/platform/index.js';
 import { StateTopic } from '../../src/pulsar/adapter/state/index.js';
 import { memberKey, storeKey, subscriptionKey } from '../../src/pulsar/adapter/state/records.js';
 import { pulsarSubscriptions } from '../../src/pulsar/adapter/subscriptions/index.js';
 import { storeOf } from '../../src/pulsar/adapter/topic/index.js';
+import { CLUSTER_ROLES, joinRoles, NO_ROLES } from '../../src/supervisor/core/subscriptions/cluster-roles.js';
+import { formatStandbyPosition } from '../../src/supervisor/core/subscriptions/index.js';
 import { ModelBroker } from '../pulsar/adapter/model-broker.js';
 import { stateWith } from './sample-state.js';
 

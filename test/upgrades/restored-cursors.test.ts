@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { createReplicator } from 'isthmus';
 import { assert, beforeAll, expect, it } from 'vitest';
 import { installRelease, LAST_RELEASE, type Release } from '../../scripts/releases.js';
-import { backUpBoth, HIGH, LOW, RestoreStage } from '../runtime/restores/restore-stage.js';
+import { backUpBoth, HIGH, LOW, RestoreStage } from '../supervisor/runtime/restores/restore-stage.js';
 
 async function replicatorOf(release: Release): Promise<typeof createReplicator> {
   return (await import(join(await installRelease(release), 'node_modules/isthmus/dist/index.js'))).createReplicator;

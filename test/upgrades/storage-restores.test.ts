@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { installRelease, LAST_RELEASE } from '../../scripts/releases.js';
-import { restoreStage, TODAY, type Version } from '../adapters/storage/restore-stage.js';
+import { restoreStage, TODAY, type Version } from '../supervisor/adapters/storage/restore-stage.js';
 import { upTo } from '../support/storage.js';
 
 const dist = join(await installRelease(LAST_RELEASE), 'node_modules/isthmus/dist');

@@ -1,6 +1,6 @@
 /** Many topics catch up on the simulated Pulsar, over a narrow link and in little memory. All times are virtual. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { LinkTurns } from '../../src/core/replication/index.js';
+import { LinkTurns } from '../../src/supervisor/core/replication/index.js';
 import { PADDING, readEntry, writeEntry } from './broker/entries.js';
 import { judgeMemory, unreturnedMemory } from './judges/memory.js';
 import { Loop } from './machine/loop.js';

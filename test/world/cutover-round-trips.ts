@@ -26,7 +26,7 @@
  * source's are locked 16 at a time. A switched address needs a second in which no client may come back.
  */
 import { groupMember } from '../../src/pulsar/adapter/cluster/index.js';
-import { cutOverGroup } from '../../src/runtime/index.js';
+import { cutOverGroup } from '../../src/supervisor/runtime/index.js';
 import { CODECS } from './actors/product.js';
 import type { Consumer } from './broker/subscription.js';
 import { Loop } from './machine/loop.js';

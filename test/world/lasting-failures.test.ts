@@ -1,6 +1,6 @@
 /** One kind of request keeps failing, while all others work. The status must say so, but not for a failure that passes. */
 import { expect, onTestFinished, vi } from 'vitest';
-import { StepBackCheck } from '../../src/runtime/restores/check.js';
+import { StepBackCheck } from '../../src/supervisor/runtime/restores/check.js';
 import type { Broker } from './broker/broker.js';
 import type { Scalable } from './broker/disk.js';
 import { NAMESPACE } from './plan/mix.js';

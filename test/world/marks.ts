@@ -9,14 +9,14 @@ import { STANDBY_THRESHOLDS, THRESHOLDS, type Threshold } from './thresholds.js'
 type Marks = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 const MARKS: Marks = {
-  'core/replication/continuity/rewinds.ts': {
+  'supervisor/core/replication/continuity/rewinds.ts': {
     'a source has gone back in time': 'when.entry',
   },
-  'runtime/restores/watched-cursors.ts': {
+  'supervisor/runtime/restores/watched-cursors.ts': {
     'a cursor is lost': 'before.some(isLost) || [...loaded].some(hasLostSession)',
   },
-  'runtime/segment/driver.ts': { 'a later process has fenced a segment': 'session > this.record.session' },
-  'runtime/recovery/segment-searches.ts': { 'a read-back finds copies': 'copies.length > 0' },
+  'supervisor/runtime/segment/driver.ts': { 'a later process has fenced a segment': 'session > this.record.session' },
+  'supervisor/runtime/recovery/segment-searches.ts': { 'a read-back finds copies': 'copies.length > 0' },
   'pulsar/adapter/state/log.ts': {
     'a broker keeps the name of a dead producer':
       "opened.type === 'refused' && opened.code === SERVER_ERROR.producerBusy",

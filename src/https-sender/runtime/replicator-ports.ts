@@ -4,7 +4,6 @@
  * replicator sends again after a crash is not stored twice.
  */
 
-import { formatCursor, laterSession, parseCursor } from '../../core/replication/index.js';
 import { DedupWindow, producerKey } from '../../modules/dedup-keys/index.js';
 import { type Codecs, joinBuffers } from '../../modules/entry/index.js';
 import { checkInteger, IsthmusError, messageOf, show } from '../../modules/errors.js';
@@ -17,7 +16,15 @@ import {
   unavailable,
   withoutReadBack,
 } from '../../platform/index.js';
-import type { CursorRecord, CursorStore, OpenResult, RemoteTopic, Send, SendResult } from '../../ports/index.js';
+import { formatCursor, laterSession, parseCursor } from '../../supervisor/core/replication/index.js';
+import type {
+  CursorRecord,
+  CursorStore,
+  OpenResult,
+  RemoteTopic,
+  Send,
+  SendResult,
+} from '../../supervisor/ports/index.js';
 import type { SenderStore, TopicRecord } from '../store/index.js';
 import { plainRecord, recordsOf } from './entry-records.js';
 import { OUTBOX, type Outbox } from './outbox.js';

@@ -1,6 +1,6 @@
 /** Removes the mirrors and roles of one subscription for `end`. Afterwards each standby is gone, in use, or keeps its role. */
-import { entriesText } from '../../core/health/index.js';
-import { coverOf } from '../../core/selection/index.js';
+import { entriesText } from '../../supervisor/core/health/index.js';
+import { coverOf } from '../../supervisor/core/selection/index.js';
 import {
   doubtsAbout,
   isKeptByPulsar,
@@ -9,7 +9,7 @@ import {
   keeperOf,
   mirrorFactsOf,
   type StandbySigns,
-} from '../../core/subscriptions/index.js';
+} from '../../supervisor/core/subscriptions/index.js';
 import {
   type ClassicSubscription,
   claimOf,

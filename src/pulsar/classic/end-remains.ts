@@ -1,5 +1,5 @@
 /** Reads what isthmus has left on a classic topic, for `end`. */
-import type { ClassicTopicSettings } from '../../core/selection/index.js';
+import type { ClassicTopicSettings } from '../../supervisor/core/selection/index.js';
 import { activationOf, type ClassicSubscription, hasConsumers, latestOf } from './decide/index.js';
 import type { FollowedTopic, ReplicatedTopics, Replication, ReplicatorStore } from './ports/index.js';
 import type { StateOfCluster } from './sync/index.js';

@@ -1,9 +1,9 @@
 /** Surveys the classic topics in rounds, and hands them to the parts that create, audit, sync and watch them. */
 
-import { type Condition, conditionOf, type Uncovered } from '../../core/health/index.js';
-import { retryTopicFinder } from '../../core/selection/index.js';
 import { Notifier } from '../../platform/index.js';
-import type { Job, JobKind, JobOwner } from '../../runtime/supervisor/index.js';
+import { type Condition, conditionOf, type Uncovered } from '../../supervisor/core/health/index.js';
+import { retryTopicFinder } from '../../supervisor/core/selection/index.js';
+import type { Job, JobKind, JobOwner } from '../../supervisor/runtime/supervisor/index.js';
 import type { ClassicCluster, ClassicTopics } from './ports/index.js';
 import { ClassicWatches } from './recovery-point/index.js';
 import { ClassicFollowing } from './sync/index.js';

@@ -1,6 +1,7 @@
 /** Reads the present traffic of the classic topics that are synced or audited, and estimates their price on the link. */
-import { classicSettingsFor, type Selection } from '../../core/selection/index.js';
+
 import { ConcurrencyLimit } from '../../platform/index.js';
+import { classicSettingsFor, type Selection } from '../../supervisor/core/selection/index.js';
 import { type LinkPrice, linkPrice, type PricedTopic, type TopicTraffic } from './decide/index.js';
 import type { ClassicTopics } from './ports/index.js';
 import { isIdleOn } from './topics/index.js';

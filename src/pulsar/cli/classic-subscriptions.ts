@@ -1,5 +1,10 @@
-import { classicSettingsFor, coverOf, listedSubscriptions, subscriptionsFor } from '../../core/selection/index.js';
 import { orUndefined, sharedAbortController, systemClock } from '../../platform/index.js';
+import {
+  classicSettingsFor,
+  coverOf,
+  listedSubscriptions,
+  subscriptionsFor,
+} from '../../supervisor/core/selection/index.js';
 import type { ClassicSubscription } from '../classic/decide/index.js';
 import { classicNames } from '../classic/topics/index.js';
 import { isUnrelatedTopic } from '../classic/verify/index.js';

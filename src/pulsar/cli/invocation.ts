@@ -1,7 +1,7 @@
 /** The input of every command, and functions that open its configuration and its clusters. */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { MemoryBudget } from '../../core/replication/index.js';
+import { MemoryBudget } from '../../supervisor/core/replication/index.js';
 import type { Call } from './arguments.js';
 import { Cluster } from './cluster.js';
 import { type Config, ConfigError, loadConfig } from './config/index.js';

@@ -1,7 +1,8 @@
 /** Runs a command on one topic or on many: the dry run, the question before data is destroyed, the summary, and the JSON. */
-import { type Coverage, verdictOf } from '../../core/comparison/index.js';
+
 import { messageOf } from '../../modules/errors.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
+import { type Coverage, verdictOf } from '../../supervisor/core/comparison/index.js';
 import type { Invocation } from './invocation.js';
 import type { Print } from './output.js';
 import { plural } from './status/index.js';

@@ -3,9 +3,9 @@
  * cluster, so a command needs no connection to the process that answers.
  */
 
-import { formatSourcePosition } from '../../core/index.js';
 import { checkVersion, NewerVersionError, show } from '../../modules/errors.js';
-import type { LayoutController, Replicator, TopicPage } from '../../runtime/index.js';
+import { formatSourcePosition } from '../../supervisor/core/index.js';
+import type { LayoutController, Replicator, TopicPage } from '../../supervisor/runtime/index.js';
 import type { StateTopic } from '../adapter/index.js';
 import { packStatus, type StatusRequest } from './processes.js';
 import type { StatusDocument } from './status/index.js';

@@ -1,5 +1,5 @@
 /** Where the commands print, and the two forms of the log. */
-import type { ProblemPlace } from '../../core/health/index.js';
+import type { ProblemPlace } from '../../supervisor/core/health/index.js';
 
 export interface Print extends Pick<Console, 'log' | 'error'> {
   /** Writes a line of the log with its fields. Absent unless the log is JSON. */

@@ -3,9 +3,9 @@
  * answer is compressed, because a broker refuses records above 5 MB.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { newestFigures, topicsOf } from '../../core/health/index.js';
 import { messageOf } from '../../modules/errors.js';
-import type { TopicPage } from '../../runtime/index.js';
+import { newestFigures, topicsOf } from '../../supervisor/core/health/index.js';
+import type { TopicPage } from '../../supervisor/runtime/index.js';
 import { directionsTo, type InventoryCluster } from '../adapter/cluster/index.js';
 import type { StateTopic } from '../adapter/index.js';
 import type { Call } from './arguments.js';

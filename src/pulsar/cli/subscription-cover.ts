@@ -1,6 +1,8 @@
 /** Finds the subscriptions of one topic that `switch` or `resync` takes, and what it leaves behind. */
 
-import { retryTopicText, type Uncovered, uncoveredText } from '../../core/health/index.js';
+import { messageOf } from '../../modules/errors.js';
+import { ConcurrencyLimit, getOrCreate, orUndefined } from '../../platform/index.js';
+import { retryTopicText, type Uncovered, uncoveredText } from '../../supervisor/core/health/index.js';
 import {
   classicSettingsFor,
   coverOf,
@@ -13,11 +15,9 @@ import {
   settingsFor,
   subscriptionsFor,
   unlistedSubscriptions,
-} from '../../core/selection/index.js';
-import { CLUSTER_ROLES } from '../../core/subscriptions/index.js';
-import { messageOf } from '../../modules/errors.js';
-import { ConcurrencyLimit, getOrCreate, orUndefined } from '../../platform/index.js';
-import { unknownToActive } from '../../runtime/index.js';
+} from '../../supervisor/core/selection/index.js';
+import { CLUSTER_ROLES } from '../../supervisor/core/subscriptions/index.js';
+import { unknownToActive } from '../../supervisor/runtime/index.js';
 import { isAbsent, nameObstacle, plainName, resultOf } from '../adapter/admin/index.js';
 import { applicationSubscriptions } from '../adapter/cluster/index.js';
 import { pulsarSubscriptions } from '../adapter/index.js';

@@ -1,8 +1,8 @@
 /** Finds the subscriptions that a call of `switch` or `resync` names, and makes a job for each. */
 
-import { subscriptionsFor } from '../../core/selection/index.js';
 import { messageOf } from '../../modules/errors.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
+import { subscriptionsFor } from '../../supervisor/core/selection/index.js';
 import { directionsTo, topicsOn } from '../adapter/cluster/index.js';
 import { UsageError } from './arguments.js';
 import { type ClassicMove, classicTargets, wrongNames } from './classic-subscriptions.js';

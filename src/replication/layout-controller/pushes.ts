@@ -1,6 +1,6 @@
 /** Sends the layout of a topic to other clusters, and counts the outcomes. */
 
-import type { Clock, PeerChannel, Random } from '../../ports/index.js';
+import type { Clock, PeerChannel, Random } from '../../supervisor/ports/index.js';
 import type { ControllerEffect, ControllerEvent } from '../convergence/index.js';
 import { orFailure } from './host-calls.js';
 

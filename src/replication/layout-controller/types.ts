@@ -1,6 +1,6 @@
 import type { Layout } from '../../modules/layout/index.js';
 import type { PeerState } from '../../modules/merge-rule/internal.js';
-import type { Clock, LayoutHost, LoadSource, PeerChannel, Random } from '../../ports/index.js';
+import type { Clock, LayoutHost, LoadSource, PeerChannel, Random } from '../../supervisor/ports/index.js';
 import type {
   ControllerOptions,
   ControllerReport,

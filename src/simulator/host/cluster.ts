@@ -1,12 +1,12 @@
 /** One cluster of `testHost`: the topic of the host, and the process with its replicator and its layout controller. */
 
-import { canPrune, laterSession } from '../../core/replication/index.js';
-import { writeEntries } from '../../core/routing/index.js';
 import { type Codecs, joinBuffers } from '../../modules/entry/index.js';
 import { IsthmusError, messageOf } from '../../modules/errors.js';
 import { type Layout, pruneSegment } from '../../modules/layout/index.js';
 import { orAborted, sharedAbortController } from '../../platform/index.js';
-import type { CursorStore, ExchangeReply, LayoutHost, LayoutStore, PeerChannel } from '../../ports/index.js';
+import { canPrune, laterSession } from '../../supervisor/core/replication/index.js';
+import { writeEntries } from '../../supervisor/core/routing/index.js';
+import type { CursorStore, ExchangeReply, LayoutHost, LayoutStore, PeerChannel } from '../../supervisor/ports/index.js';
 import {
   createExchangeHandler,
   createLayoutController,
@@ -16,7 +16,7 @@ import {
   type LayoutController,
   type Replicator,
   type ReplicatorEvent,
-} from '../../runtime/index.js';
+} from '../../supervisor/runtime/index.js';
 import { BrokenInvariant } from '../broken-invariant.js';
 import { Process, type ProcessHost } from '../process.js';
 import type { Timeline } from '../timeline.js';

@@ -3,7 +3,7 @@
  * copies again after a merge. These tests also name a duty whose omission a history shows only as a loss or a stall.
  */
 import { joinBuffers, writeEntry } from '../../modules/entry/index.js';
-import type { LayoutHost } from '../../ports/index.js';
+import type { LayoutHost } from '../../supervisor/ports/index.js';
 import type { RegisterTest, StepSetup } from '../../testing/index.js';
 import { layoutChanges } from '../../testing/index.js';
 import {

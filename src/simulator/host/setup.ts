@@ -1,5 +1,5 @@
 import { IsthmusError, show } from '../../modules/errors.js';
-import type { CopyStore, CursorStore, EntrySource, LayoutHost } from '../../ports/index.js';
+import type { CopyStore, CursorStore, EntrySource, LayoutHost } from '../../supervisor/ports/index.js';
 import type { BackUpSetup, StepSetup, SuiteSetup } from '../../testing/index.js';
 
 /** One cluster of `testHost`: a new topic without entries. */

@@ -9,7 +9,7 @@ import type { SourceRecord } from '../../../src/https-sender/machine/index.js';
 import type { StoredLimits, StoredLink } from '../../../src/https-sender/ports/index.js';
 import { HttpsTransport } from '../../../src/https-sender/runtime/transport.js';
 import { type FakeTarget, type FakeTargetOptions, startFakeTarget } from '../../../src/https-sender/testing/index.js';
-import type { Clock } from '../../../src/ports/index.js';
+import type { Clock } from '../../../src/supervisor/ports/index.js';
 import { Cursors, KEYS, Metadata, Parents } from '../runtime/stage.js';
 import { Truth } from './https-truth.js';
 import { textOf } from './schedule.js';

@@ -6,7 +6,10 @@ import { expect, it } from 'vitest';
 import { tryTransfer } from '../../support/transfer.js';
 
 const [bundle] = buildSync({
-  stdin: { contents: "export { parseEntry, rebatch, restamp } from './src/core/index.ts';", resolveDir: '.' },
+  stdin: {
+    contents: "export { parseEntry, rebatch, restamp } from './src/supervisor/core/index.ts';",
+    resolveDir: '.',
+  },
   bundle: true,
   globalName: 'core',
   write: false,

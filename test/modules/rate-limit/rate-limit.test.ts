@@ -1,6 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { RateLimit, type RateLimitEffect, type RateLimitSettings } from '../../../src/core/replication/index.js';
+import {
+  RateLimit,
+  type RateLimitEffect,
+  type RateLimitSettings,
+} from '../../../src/supervisor/core/replication/index.js';
 
 class Bench {
   nowMs = 0;

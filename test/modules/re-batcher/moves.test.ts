@@ -1,8 +1,6 @@
 /** The paths and parts of the entries of a move. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readCopy } from '../../../src/core/replication/index.js';
-import { KnownCopies } from '../../../src/core/replication/recovery/found.js';
 import {
   type Entry,
   joinBuffers,
@@ -16,6 +14,8 @@ import { choosePath, type RemoteLayout, type SourceSegment } from '../../../src/
 import type { Segment } from '../../../src/modules/layout/index.js';
 import { type Part, rebatch } from '../../../src/modules/re-batcher/index.js';
 import { PARTITION_HASHES } from '../../../src/modules/ring/index.js';
+import { readCopy } from '../../../src/supervisor/core/replication/index.js';
+import { KnownCopies } from '../../../src/supervisor/core/replication/recovery/found.js';
 import { cases } from '../../support/cases.js';
 import { codecs } from '../../support/codecs.js';
 import { chosenPartition, destinationOf, partition } from '../../support/moves.js';

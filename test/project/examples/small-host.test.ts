@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { type Change, Log } from '../../../examples/small-host/log.js';
 import { portsOf } from '../../../examples/small-host/ports.js';
 import { withoutOldSources } from '../../../examples/small-host/window.js';
-import { supervise } from '../../runtime/supervisor/stage.js';
+import { supervise } from '../../supervisor/runtime/supervisor/stage.js';
 
 const SETTINGS = { topics: { orders: { directions: [['east', 'west']], convergeLayouts: false } } } as const;
 

@@ -1,8 +1,8 @@
 /** The problems with their alerts and remedies, the reasons for which replication waits, and the errors of the library. */
 import { parse } from 'yaml';
-import { PROBLEM_KINDS, remedyForStop } from '../../../src/core/health/index.js';
-import { STOP_REASONS, type StopReason } from '../../../src/core/replication/index.js';
-import { CREATION_REASONS } from '../../../src/core/topic-creation/index.js';
+import { PROBLEM_KINDS, remedyForStop } from '../../../src/supervisor/core/health/index.js';
+import { STOP_REASONS, type StopReason } from '../../../src/supervisor/core/replication/index.js';
+import { CREATION_REASONS } from '../../../src/supervisor/core/topic-creation/index.js';
 import { read } from '../manual.js';
 import { explanationsIn } from './comments.js';
 import { code, sentence, table } from './markdown.js';
@@ -29,7 +29,7 @@ const PROBLEMS = Object.entries(PROBLEM_KINDS).map(([name, kind]) => ({ name, ..
 const link = (name: string) => `[${name}](#${name.toLowerCase()})`;
 
 export function problemParts(): Record<string, string> {
-  const explanations = explanationsIn('src/core/health/codes.ts', 'PROBLEM_KINDS');
+  const explanations = explanationsIn('src/supervisor/core/health/codes.ts', 'PROBLEM_KINDS');
   const entries = PROBLEMS.map(({ name, severity, remedy }) => {
     const { meaning, advice = sentence(remedy) } = explanations.get(name) ?? {};
     return `### ${name}\n\n- **${severity === 'critical' ? 'Critical' : 'Warning'}:** ${meaning}\n- **Do:** ${advice}`;
@@ -63,8 +63,8 @@ export function reasonParts(): Record<string, string> {
   const creation = Object.entries(CREATION_REASONS).map(([reason, text]) => [code(reason), text]);
   return {
     stopped: table(['reason', 'meaning', 'do'], stopped),
-    held: explained('src/core/replication/counters.ts', 'UNSENDABLE', 'HoldReason'),
-    waits: explained('src/core/replication/segment/segment-events.ts', 'SegmentWait'),
+    held: explained('src/supervisor/core/replication/counters.ts', 'UNSENDABLE', 'HoldReason'),
+    waits: explained('src/supervisor/core/replication/segment/segment-events.ts', 'SegmentWait'),
     creation: table(['reason', 'meaning, and what to do'], creation),
   };
 }

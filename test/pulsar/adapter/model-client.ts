@@ -3,7 +3,6 @@
  * It looks nothing up, sends no pings, and has no timeouts, so it leaves no timer behind.
  */
 
-import type { Clock } from '../../../src/ports/index.js';
 import type { BrokerSocket, LinkHandler } from '../../../src/pulsar/adapter/protocol/broker-socket.js';
 import { type Command, decodeCommand, encodeCommand } from '../../../src/pulsar/adapter/protocol/commands.js';
 import { Connection } from '../../../src/pulsar/adapter/protocol/connection.js';
@@ -19,6 +18,7 @@ import { readSettings } from '../../../src/pulsar/adapter/protocol/settings.js';
 import { openStream } from '../../../src/pulsar/adapter/protocol/stream.js';
 import { CLIENT_VERSION, PROTOCOL_VERSION } from '../../../src/pulsar/adapter/protocol/token.js';
 import { topicsStream } from '../../../src/pulsar/adapter/protocol/topics-stream.js';
+import type { Clock } from '../../../src/supervisor/ports/index.js';
 import type { Broker } from '../../world/broker/broker.js';
 import { serviceUrlOf } from '../../world/broker/connection.js';
 import { Process } from '../../world/machine/loop.js';

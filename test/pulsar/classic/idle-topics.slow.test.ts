@@ -1,9 +1,9 @@
 /** A broker deletes a loaded topic that is idle and has no subscription, so a pattern must not load a local one. */
 import { createSupervisor } from 'isthmus';
 import { expect, it, vi } from 'vitest';
-import type { ClassicTopicSettings } from '../../../src/core/selection/index.js';
 import { defaultCodecs } from '../../../src/platform/index.js';
 import { supervisedCluster } from '../../../src/pulsar/adapter/cluster/index.js';
+import type { ClassicTopicSettings } from '../../../src/supervisor/core/selection/index.js';
 import { NAMESPACE, onStage, pass, type Stage, TOPIC } from './stage.js';
 
 const ALL = `${NAMESPACE}/*`;

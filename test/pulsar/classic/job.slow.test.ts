@@ -3,7 +3,7 @@ import { createSupervisor, type SupervisedCluster } from 'isthmus';
 import { expect, it } from 'vitest';
 import { defaultCodecs } from '../../../src/platform/index.js';
 import { supervisedCluster } from '../../../src/pulsar/adapter/cluster/index.js';
-import { TestCluster } from '../../runtime/supervisor/stage.js';
+import { TestCluster } from '../../supervisor/runtime/supervisor/stage.js';
 import { onStage, pass, TOPIC } from './stage.js';
 
 const SETTINGS = { topics: {}, classicTopics: { [TOPIC]: { audit: true } }, defaults: { auditIntervalSeconds: 10 } };

@@ -1,9 +1,9 @@
 /** Incidents on simulated clusters, seen as an operator sees them: through the status, the metrics and the log of the program. */
 
-import type { ProblemCode } from '../../../src/core/health/index.js';
 import { eventLine } from '../../../src/pulsar/cli/commands/run/event-text.js';
 import { metricsText } from '../../../src/pulsar/cli/status/index.js';
 import { suggester } from '../../../src/pulsar/cli/suggest.js';
+import type { ProblemCode } from '../../../src/supervisor/core/health/index.js';
 import type { Fault } from '../../simulator/health/ports.js';
 import { HealthWorld } from '../../simulator/health/world.js';
 

@@ -1,6 +1,5 @@
 /** What the status, the metrics and the log say while replication is held up. `npm run test:long deploy` adds the alerts. */
 import { describe, expect, it } from 'vitest';
-import { type Condition, type DirectionLag, problemOf } from '../../../src/core/health/index.js';
 import { commandLine, eventLine } from '../../../src/pulsar/cli/commands/run/event-text.js';
 import { failsOn } from '../../../src/pulsar/cli/commands/status/status-command.js';
 import { jsonLines, textLog } from '../../../src/pulsar/cli/output.js';
@@ -12,6 +11,7 @@ import {
   statusOf,
 } from '../../../src/pulsar/cli/status/index.js';
 import { suggester } from '../../../src/pulsar/cli/suggest.js';
+import { type Condition, type DirectionLag, problemOf } from '../../../src/supervisor/core/health/index.js';
 import { HealthWorld } from '../../simulator/health/world.js';
 import { INCIDENTS, play, watched } from './health-incidents.js';
 import { convergedTopic, statusView } from './status/view.js';

@@ -6,7 +6,7 @@ import { equalShapes, shapeOf } from 'isthmus/core';
 import { afterEach, it } from 'vitest';
 import { systemClock } from '../../../src/platform/index.js';
 import { answerPeers, StateTopic, statePeerChannel } from '../../../src/pulsar/adapter/index.js';
-import { createExchangeHandler } from '../../../src/runtime/index.js';
+import { createExchangeHandler } from '../../../src/supervisor/runtime/index.js';
 import { planningHost } from '../../support/planning-host.js';
 import { until } from '../../support/until.js';
 import { ModelBroker } from '../adapter/model-broker.js';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { MetricMeter } from '../../../src/modules/meter.js';
 import { type ClusterReplication, type ObserveClusterOptions, observeCluster } from '../../../src/replication/index.js';
-import { observeReplication, SharedLimit } from '../../../src/runtime/index.js';
+import { observeReplication, SharedLimit } from '../../../src/supervisor/runtime/index.js';
 import { Time } from '../send-queue/loop/stage.js';
 import { collector } from './collector.js';
 import { operatorStage, SECOND } from './operator-stage.js';

@@ -1,8 +1,8 @@
 /** What a layout controller reports: how long peers have differed, times of changes, retries and error messages. */
 import { describe, expect, it } from 'vitest';
-import { type HealthState, judgeHealth } from '../../../src/core/health/index.js';
 import { splitSegment } from '../../../src/modules/layout/index.js';
 import { controllerStatus, stepController } from '../../../src/replication/convergence/index.js';
+import { type HealthState, judgeHealth } from '../../../src/supervisor/core/health/index.js';
 import { Bench, met, START_MS, split } from './bench.js';
 import { peer } from './shorthand.js';
 

@@ -19,9 +19,9 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { encodeMessage } from '../../../src/modules/entry/index.js';
 import { rebucketSegment } from '../../../src/modules/layout/index.js';
 import { systemClock } from '../../../src/platform/index.js';
-import type { Clock, LayoutHost, PeerChannel } from '../../../src/ports/index.js';
 import type { ExchangeRequest } from '../../../src/replication/convergence/index.js';
-import { batchExchanges } from '../../../src/runtime/index.js';
+import type { Clock, LayoutHost, PeerChannel } from '../../../src/supervisor/ports/index.js';
+import { batchExchanges } from '../../../src/supervisor/runtime/index.js';
 import { planningHost } from '../../support/planning-host.js';
 import { until } from '../../support/until.js';
 

@@ -5,7 +5,6 @@
 import { createLayout } from 'isthmus';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { problemOf } from '../../../src/core/health/index.js';
 import {
   type StatusServer,
   type StatusView,
@@ -15,6 +14,7 @@ import {
   withOutageReports,
 } from '../../../src/pulsar/cli/status/index.js';
 import { suggester } from '../../../src/pulsar/cli/suggest.js';
+import { problemOf } from '../../../src/supervisor/core/health/index.js';
 import { disaster, fiftyClassicTopics, HELD, measured, thousandTopics } from '../../pulsar/cli/status/fleet.js';
 import {
   convergedTopic,

@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { PROBLEM_KINDS } from '../../../src/core/health/index.js';
+import { PROBLEM_KINDS } from '../../../src/supervisor/core/health/index.js';
 import { firesFor } from '../../project/reference/problems.js';
 import { everyMetric } from '../../pulsar/cli/status/view.js';
 

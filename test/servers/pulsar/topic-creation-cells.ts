@@ -1,5 +1,5 @@
 /** Every combination of local and remote topic that can be created on released brokers, with the expected decision. */
-import type { LocalKind, RemoteKind } from '../../../src/core/topic-creation/index.js';
+import type { LocalKind, RemoteKind } from '../../../src/supervisor/core/topic-creation/index.js';
 import {
   exceeding,
   halfMade,

@@ -8,9 +8,13 @@ import { createTopicCreator, systemClock, type TopicCreator, type TopicCreatorOp
 import { pulsarTopicAdmin } from 'isthmus/adapters/pulsar';
 import { type Cluster, type Clusters, openClusters } from '../../../scripts/real-brokers/brokers.js';
 import { rest } from '../../../scripts/real-brokers/rest.js';
-import { type CreationPolicy, policyFromConfig, type TopicShape } from '../../../src/core/topic-creation/index.js';
-import { ClusterAdmin } from '../../../src/runtime/cluster-admin.js';
-import { IdleReplicator } from '../../core/topic-creation/turns.js';
+import {
+  type CreationPolicy,
+  policyFromConfig,
+  type TopicShape,
+} from '../../../src/supervisor/core/topic-creation/index.js';
+import { ClusterAdmin } from '../../../src/supervisor/runtime/cluster-admin.js';
+import { IdleReplicator } from '../../supervisor/core/topic-creation/turns.js';
 import { RecordingProxy } from './topic-creation-proxy.js';
 
 export const OFF = policyFromConfig({ createTopicToRemoteClusterForReplication: false });

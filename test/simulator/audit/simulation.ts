@@ -4,14 +4,18 @@
  */
 import { mergeSegments, parseEntry, pruneSegment, type Segment, splitSegment } from 'isthmus/core';
 import { expect } from 'vitest';
-import type { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { type AuditProgress, hasDifferences, parseAuditProgress } from '../../../src/core/comparison/index.js';
 import { entryKey } from '../../../src/modules/entry/index.js';
 import { sharedAbortController } from '../../../src/platform/index.js';
-import type { AuditedTopic, AuditPorts } from '../../../src/ports/index.js';
-import { Auditor } from '../../../src/runtime/audit/index.js';
+import type { MemoryTopic } from '../../../src/supervisor/adapters/memory/index.js';
+import {
+  type AuditProgress,
+  hasDifferences,
+  parseAuditProgress,
+} from '../../../src/supervisor/core/comparison/index.js';
+import type { AuditedTopic, AuditPorts } from '../../../src/supervisor/ports/index.js';
+import { Auditor } from '../../../src/supervisor/runtime/audit/index.js';
 import { seededRandom } from '../../../src/testing/index.js';
-import { Stage, type Stored } from '../../runtime/audit/stage.js';
+import { Stage, type Stored } from '../../supervisor/runtime/audit/stage.js';
 import { codecs } from '../../support/codecs.js';
 
 const SETTINGS = { intervalMs: 2_000, bytesPerSecond: 20_000, ttlMs: 0 };

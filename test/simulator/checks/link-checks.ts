@@ -6,7 +6,7 @@ import {
   isSameEntry,
   type SourcePosition,
 } from '../../../src/modules/entry/index.js';
-import type { CursorRecord, Send } from '../../../src/ports/index.js';
+import type { CursorRecord, Send } from '../../../src/supervisor/ports/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import { isRecordOf } from '../cluster/topic.js';
 import { Connection } from '../link/connection.js';

@@ -1,7 +1,7 @@
 /** The invariant `reports`: whenever the source has discarded messages that the remote lacks, a report says so, and only then. */
 
-import { isAlarming } from '../../../src/core/replication/index.js';
 import { formatSourcePosition, hasReached, type SourcePosition } from '../../../src/modules/entry/index.js';
+import { isAlarming } from '../../../src/supervisor/core/replication/index.js';
 import type { Direction, LossReport, ReplicatorProcess } from '../link/direction.js';
 import type { SourceEntry } from './truth.js';
 

@@ -6,7 +6,7 @@
  */
 
 import { comparePositions, formatSourcePosition, type SourcePosition } from '../../../src/modules/entry/index.js';
-import type { Send } from '../../../src/ports/index.js';
+import type { Send } from '../../../src/supervisor/ports/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import type { Topic } from '../cluster/topic.js';
 import type { SourceEntry, Truth } from './truth.js';

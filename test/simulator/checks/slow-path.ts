@@ -1,9 +1,9 @@
 /** Checks that a process opens and compresses payloads no faster than its budget allows. */
 
-import type { Amount } from '../../../src/core/replication/index.js';
 import type { Codec, Codecs } from '../../../src/modules/entry/index.js';
-import type { Clock } from '../../../src/ports/index.js';
-import { SharedLimit } from '../../../src/runtime/index.js';
+import type { Amount } from '../../../src/supervisor/core/replication/index.js';
+import type { Clock } from '../../../src/supervisor/ports/index.js';
+import { SharedLimit } from '../../../src/supervisor/runtime/index.js';
 
 const BUDGET = { bytesPerSecond: 20_000, slots: 2 };
 /** Burst size of the re-batching rate limit: unused budget accumulates for at most this many milliseconds. */

@@ -17,8 +17,8 @@ import {
 } from '../../../src/modules/entry/index.js';
 import { bucketIndex, classicPartition, contains, covers, type HashRange } from '../../../src/modules/ring/index.js';
 import { getOrCreate } from '../../../src/platform/index.js';
-import type { StoredEntry } from '../../../src/ports/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
+import type { StoredEntry } from '../../../src/supervisor/ports/index.js';
 import type { Keys } from '../moves/client-hashes.js';
 import type { MoveRules } from '../moves/rules.js';
 import { ChunkUuids } from './chunk-uuids.js';

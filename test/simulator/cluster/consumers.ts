@@ -4,8 +4,8 @@
  * twice because of a move.
  */
 import type { SourcePosition } from '../../../src/modules/entry/index.js';
-import { planTransfer } from '../../../src/runtime/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
+import { planTransfer } from '../../../src/supervisor/runtime/index.js';
 import { isSettled } from '../checks/settling.js';
 import { type HappeningType, happen } from '../worlds/replication-happenings.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';

@@ -3,8 +3,8 @@
  * all of it moves to the start of the next one, and the source deletes it. The source then has no record of its entries.
  */
 
-import type { SourceGap } from '../../../src/core/replication/index.js';
 import { hasReached, LAST_ID, type SourcePosition } from '../../../src/modules/entry/index.js';
+import type { SourceGap } from '../../../src/supervisor/core/replication/index.js';
 import type { Direction, World } from '../link/direction.js';
 import type { SimulationSchedule } from '../worlds/schedule.js';
 import type { SegmentLog } from './log.js';

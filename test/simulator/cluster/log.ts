@@ -1,10 +1,10 @@
 /** A simulated segment on its server: the entries, the connected producers, and the readers that wait for new entries. */
 
-import { type Evidence, entryChecksum } from '../../../src/core/replication/index.js';
 import type { DedupWindow } from '../../../src/modules/dedup-keys/index.js';
 import { comparePositions, hasReached, type SourcePosition } from '../../../src/modules/entry/index.js';
 import type { HashRange } from '../../../src/modules/ring/index.js';
-import type { StoredEntry } from '../../../src/ports/index.js';
+import { type Evidence, entryChecksum } from '../../../src/supervisor/core/replication/index.js';
+import type { StoredEntry } from '../../../src/supervisor/ports/index.js';
 
 /** A producer connection, as the server of the segment sees it. */
 export interface NameHolder {

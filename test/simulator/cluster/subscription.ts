@@ -1,6 +1,11 @@
 /** A subscription on a simulated topic. Any message of a batch can be acknowledged alone. */
 import { formatSourcePosition, parseEntry, readBatch, type SourcePosition } from '../../../src/modules/entry/index.js';
-import type { Acknowledgement, DeliveredEntry, LockedSubscription, StoredEntry } from '../../../src/ports/index.js';
+import type {
+  Acknowledgement,
+  DeliveredEntry,
+  LockedSubscription,
+  StoredEntry,
+} from '../../../src/supervisor/ports/index.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 import type { Topic } from './topic.js';
 

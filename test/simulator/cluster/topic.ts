@@ -7,8 +7,8 @@ import type { SourcePosition } from '../../../src/modules/entry/index.js';
 import { isLegacy, type Layout, type Segment } from '../../../src/modules/layout/index.js';
 import { equalRanges, formatRange, type HashRange } from '../../../src/modules/ring/index.js';
 import { getOrCreate } from '../../../src/platform/index.js';
-import type { CursorRecord, RemoteTopicLayout } from '../../../src/ports/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
+import type { CursorRecord, RemoteTopicLayout } from '../../../src/supervisor/ports/index.js';
 import { SegmentLog } from './log.js';
 
 /** The cursors and acknowledged positions that the source stores for one remote. */

@@ -1,8 +1,8 @@
 /** The network through which the controllers of simulated clusters exchange their states. It can lose requests and answers. */
 
-import type { ExchangeHandler, ExchangeReply, PeerChannel } from '../../../src/ports/index.js';
 import type { ExchangeRequest } from '../../../src/replication/convergence/index.js';
 import { never, type Process } from '../../../src/simulator/process.js';
+import type { ExchangeHandler, ExchangeReply, PeerChannel } from '../../../src/supervisor/ports/index.js';
 import { type LinkFaults, LossyNetwork, type Transit, type VirtualClock } from '../../../src/testing/index.js';
 
 type Message =

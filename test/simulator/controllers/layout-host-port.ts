@@ -2,6 +2,7 @@
 
 import { IsthmusError } from '../../../src/modules/errors.js';
 import type { Layout } from '../../../src/modules/layout/index.js';
+import { Outage, type Process } from '../../../src/simulator/process.js';
 import type {
   AtomicSegmentHost,
   CommitResult,
@@ -9,8 +10,7 @@ import type {
   LayoutReader,
   OperationResult,
   PlanningSegmentHost,
-} from '../../../src/ports/index.js';
-import { Outage, type Process } from '../../../src/simulator/process.js';
+} from '../../../src/supervisor/ports/index.js';
 import { executeOperation } from '../../support/execute-operation.js';
 import { followLayout } from '../cluster/layout-stream.js';
 import type { Topic } from '../cluster/topic.js';

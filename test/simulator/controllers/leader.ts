@@ -4,20 +4,20 @@ import { messageOf } from '../../../src/modules/errors.js';
 import { equalShapes, type Shape, shapeOf } from '../../../src/modules/join-lattice/index.js';
 import type { Layout } from '../../../src/modules/layout/index.js';
 import type { PeerState } from '../../../src/modules/merge-rule/internal.js';
-import type { ExchangeHandler, LayoutHost, PeerChannel } from '../../../src/ports/index.js';
 import type {
   ControllerEvent,
   ControllerOptions,
   ControllerState,
   LocalPolicy,
 } from '../../../src/replication/convergence/index.js';
+import { Process, type ProcessHost } from '../../../src/simulator/process.js';
+import type { ExchangeHandler, LayoutHost, PeerChannel } from '../../../src/supervisor/ports/index.js';
 import {
   batchExchanges,
   createExchangeHandler,
   createLayoutController,
   type LayoutController,
-} from '../../../src/runtime/index.js';
-import { Process, type ProcessHost } from '../../../src/simulator/process.js';
+} from '../../../src/supervisor/runtime/index.js';
 import { checkPlan, checkRemoval, checkSize, checkStatement } from '../checks/layout-invariants.js';
 import { excessiveState } from './excessive-state.js';
 

@@ -1,8 +1,8 @@
 /** A simulated scalable topic, which shows only the sizes of its backlogs. A marker counts until a delivery has passed it. */
 import { hasReached, type SourcePosition } from '../../../src/modules/entry/index.js';
 import { IsthmusError } from '../../../src/modules/errors.js';
-import type { CountedTopic, OpenBacklog, TopicPositions } from '../../../src/ports/private/index.js';
 import { Outage } from '../../../src/simulator/process.js';
+import type { CountedTopic, OpenBacklog, TopicPositions } from '../../../src/supervisor/ports/private/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import type { Subscription } from '../cluster/subscription.js';
 import type { End } from './application.js';

@@ -1,5 +1,5 @@
 /** The record of a cut-over, and the fence that stops the producers of the source while there is a record. */
-import type { CutoverRecord } from '../../../src/ports/index.js';
+import type { CutoverRecord } from '../../../src/supervisor/ports/index.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 
 /** Another process opens the fence, at most this long after the record is stored, in milliseconds. */

@@ -1,7 +1,12 @@
 /** The moves that are cut over together. Each has a world of its own, and all share one clock and one address of their clients. */
 
-import type { CutoverRecord } from '../../../src/ports/index.js';
-import type { ClusterEnd, GroupMember, GroupRecord, SwitchAddress } from '../../../src/ports/private/index.js';
+import type { CutoverRecord } from '../../../src/supervisor/ports/index.js';
+import type {
+  ClusterEnd,
+  GroupMember,
+  GroupRecord,
+  SwitchAddress,
+} from '../../../src/supervisor/ports/private/index.js';
 import { MoveWorld } from '../moves/world.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 import type { Command } from './command.js';

@@ -11,9 +11,9 @@
  * - An undo is refused if and only if the source is terminated, or the destination has new messages and the undo is not forced.
  */
 import { messageOf } from '../../../src/modules/errors.js';
-import type { CutoverStage } from '../../../src/ports/index.js';
-import { cutOverGroup, undoGroup } from '../../../src/runtime/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
+import type { CutoverStage } from '../../../src/supervisor/ports/index.js';
+import { cutOverGroup, undoGroup } from '../../../src/supervisor/runtime/index.js';
 import type { ReplicationWorld } from '../worlds/replication-world.js';
 import { Command, type PlannedFault } from './command.js';
 import { Group } from './group.js';

@@ -1,14 +1,14 @@
 /** The ports through which one command of an operator sees a simulated move. */
 import { parseEntry, type SourcePosition } from '../../../src/modules/entry/index.js';
 import { IsthmusError } from '../../../src/modules/errors.js';
+import { Outage } from '../../../src/simulator/process.js';
 import type {
   AuditedTopic,
   CutoverPorts,
   LockedSubscription,
   StoredEntry,
   SubscriptionCluster,
-} from '../../../src/ports/index.js';
-import { Outage } from '../../../src/simulator/process.js';
+} from '../../../src/supervisor/ports/index.js';
 import type { SegmentLog } from '../cluster/log.js';
 import type { Topic } from '../cluster/topic.js';
 import type { Application, End } from './application.js';

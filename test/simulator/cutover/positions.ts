@@ -1,9 +1,9 @@
 /** The cursors of the subscriptions of a simulated move, and the store of its preparation. */
 
-import { type PartitionCursors, unionOf } from '../../../src/core/subscriptions/index.js';
 import { isLegacy } from '../../../src/modules/layout/index.js';
-import type { CutoverPorts } from '../../../src/ports/index.js';
-import type { TopicPositions } from '../../../src/ports/private/index.js';
+import { type PartitionCursors, unionOf } from '../../../src/supervisor/core/subscriptions/index.js';
+import type { CutoverPorts } from '../../../src/supervisor/ports/index.js';
+import type { TopicPositions } from '../../../src/supervisor/ports/private/index.js';
 import type { Subscription } from '../cluster/subscription.js';
 import type { End } from './application.js';
 import type { Command } from './command.js';

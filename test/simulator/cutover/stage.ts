@@ -1,5 +1,5 @@
 /** The activity around the commands of a cut-over: producers, consumers, retention, and faults of the replicator and the fence. */
-import type { Acknowledgement, CutoverRecord } from '../../../src/ports/index.js';
+import type { Acknowledgement, CutoverRecord } from '../../../src/supervisor/ports/index.js';
 import { type EntryKind, picked } from '../cluster/producers.js';
 import type { Topic } from '../cluster/topic.js';
 import { type HappeningType, happen } from '../worlds/replication-happenings.js';

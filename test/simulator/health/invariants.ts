@@ -1,5 +1,5 @@
 /** Compares what the status says with what the clusters really have. */
-import type { ProblemCode } from '../../../src/core/health/index.js';
+import type { ProblemCode } from '../../../src/supervisor/core/health/index.js';
 import { isCountedInPlaceOfDeleted, KNOWN_FAULT } from './known-fault.js';
 import type { HealthWorld } from './world.js';
 

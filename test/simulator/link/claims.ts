@@ -1,6 +1,7 @@
 /** Simulates how several processes share the replication of a topic: only one process at a time owns a segment. */
-import type { SegmentClaim } from '../../../src/ports/index.js';
+
 import { never, type Process } from '../../../src/simulator/process.js';
+import type { SegmentClaim } from '../../../src/supervisor/ports/index.js';
 
 interface Holder {
   readonly process: Process;

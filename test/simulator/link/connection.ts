@@ -4,8 +4,8 @@
  * stores sends that still arrive, and keeps the producer's name in use.
  */
 import { comparePositions, joinBuffers, type SourcePosition } from '../../../src/modules/entry/index.js';
-import type { RemoteProducer, RemoteSupport, Send, SendResult } from '../../../src/ports/index.js';
 import { Outage, type Process } from '../../../src/simulator/process.js';
+import type { RemoteProducer, RemoteSupport, Send, SendResult } from '../../../src/supervisor/ports/index.js';
 import type { VirtualClock } from '../../../src/testing/index.js';
 import type { NameHolder, SegmentLog } from '../cluster/log.js';
 

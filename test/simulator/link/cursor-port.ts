@@ -1,9 +1,9 @@
 /** Simulates the cursor store of one source topic and one remote, for one process. */
 
-import { laterSession } from '../../../src/core/replication/index.js';
 import { formatSourcePosition } from '../../../src/modules/entry/index.js';
-import type { CursorRecord, CursorStore } from '../../../src/ports/index.js';
 import { never, Outage } from '../../../src/simulator/process.js';
+import { laterSession } from '../../../src/supervisor/core/replication/index.js';
+import type { CursorRecord, CursorStore } from '../../../src/supervisor/ports/index.js';
 import type { Direction, ReplicatorProcess } from './direction.js';
 
 export function cursorPort(link: Direction, process: ReplicatorProcess): CursorStore {

@@ -1,10 +1,10 @@
 /** Types shared by the simulated source, remote and cursor store of one replication direction. */
 
-import type { SegmentNotice, SegmentOptions, SourceLoss } from '../../../src/core/replication/index.js';
 import type { Codecs, SourcePosition } from '../../../src/modules/entry/index.js';
-import type { CursorRecord, Send } from '../../../src/ports/index.js';
-import type { Replicator } from '../../../src/runtime/index.js';
 import type { Process, ProcessHost } from '../../../src/simulator/process.js';
+import type { SegmentNotice, SegmentOptions, SourceLoss } from '../../../src/supervisor/core/replication/index.js';
+import type { CursorRecord, Send } from '../../../src/supervisor/ports/index.js';
+import type { Replicator } from '../../../src/supervisor/runtime/index.js';
 import type { VirtualClock } from '../../../src/testing/index.js';
 import type { SentMessages } from '../checks/naming.js';
 import type { Truth } from '../checks/truth.js';

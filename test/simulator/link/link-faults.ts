@@ -1,6 +1,6 @@
 /** Faults of the connections, the source and the remote while one topic is replicated to one remote. */
-import { recordOf, resetChanges } from '../../../src/core/replication/index.js';
-import type { StoredEntry } from '../../../src/ports/index.js';
+import { recordOf, resetChanges } from '../../../src/supervisor/core/replication/index.js';
+import type { StoredEntry } from '../../../src/supervisor/ports/index.js';
 import type { Truth } from '../checks/truth.js';
 import type { SegmentLog } from '../cluster/log.js';
 import type { SimulatedDirection } from './link.js';

@@ -1,15 +1,21 @@
 /** Simulates the replication of one topic to one remote: the processes that do it, and their faults. */
 
-import type { SegmentOptions, SegmentReport, StopReason } from '../../../src/core/replication/index.js';
 import {
   comparePositions,
   formatSourcePosition,
   parseEntry,
   type SourcePosition,
 } from '../../../src/modules/entry/index.js';
-import type { CursorRecord, RemoteSupport, Send, SendResult, StoredEntry } from '../../../src/ports/index.js';
 import { Countdown } from '../../../src/simulator/countdown.js';
 import type { Process } from '../../../src/simulator/process.js';
+import type { SegmentOptions, SegmentReport, StopReason } from '../../../src/supervisor/core/replication/index.js';
+import type {
+  CursorRecord,
+  RemoteSupport,
+  Send,
+  SendResult,
+  StoredEntry,
+} from '../../../src/supervisor/ports/index.js';
 import type { VirtualClock } from '../../../src/testing/index.js';
 import { type Incidents, LinkChecks } from '../checks/link-checks.js';
 import { LossChecks } from '../checks/loss-checks.js';

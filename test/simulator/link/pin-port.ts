@@ -1,7 +1,7 @@
 /** Simulates the pin for a process that replicates to a remote without dedup state. */
 import { comparePositions, formatSourcePosition } from '../../../src/modules/entry/index.js';
-import type { RemotePin } from '../../../src/ports/index.js';
 import { Outage } from '../../../src/simulator/process.js';
+import type { RemotePin } from '../../../src/supervisor/ports/index.js';
 import type { KnownTopic } from '../cluster/layout-stream.js';
 import type { Direction, ReplicatorProcess } from './direction.js';
 

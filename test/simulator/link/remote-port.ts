@@ -2,8 +2,8 @@
 import { producerKey, type SegmentIdentity } from '../../../src/modules/dedup-keys/index.js';
 import { encodeMessage, joinBuffers, type SourcePosition } from '../../../src/modules/entry/index.js';
 import { watermarkIn } from '../../../src/platform/index.js';
-import type { OpenResult, RemoteTopic, StoredEntry } from '../../../src/ports/index.js';
 import { Outage } from '../../../src/simulator/process.js';
+import type { OpenResult, RemoteTopic, StoredEntry } from '../../../src/supervisor/ports/index.js';
 import { followLayout, KnownTopic } from '../cluster/layout-stream.js';
 import { MOVE_ENTRY_BYTES } from '../moves/rules.js';
 import { Connection, type Sender } from './connection.js';

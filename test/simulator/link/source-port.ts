@@ -1,10 +1,10 @@
 /** Simulates the source topic for a process that replicates it. */
 
-import { firstEntries } from '../../../src/core/replication/index.js';
 import type { SourcePosition } from '../../../src/modules/entry/index.js';
 import type { Layout } from '../../../src/modules/layout/index.js';
-import type { EntryRead, EntrySource, SegmentClaim } from '../../../src/ports/index.js';
 import { never, Outage } from '../../../src/simulator/process.js';
+import { firstEntries } from '../../../src/supervisor/core/replication/index.js';
+import type { EntryRead, EntrySource, SegmentClaim } from '../../../src/supervisor/ports/index.js';
 import { followLayout, KnownTopic } from '../cluster/layout-stream.js';
 import { gapAfter, hasLedgers, shownPosition } from '../cluster/ledgers.js';
 import type { SegmentLog } from '../cluster/log.js';

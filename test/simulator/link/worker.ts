@@ -3,8 +3,8 @@
 import type { SourcePosition } from '../../../src/modules/entry/index.js';
 import { messageOf } from '../../../src/modules/errors.js';
 import { getOrCreate } from '../../../src/platform/index.js';
-import { createReplicator, type Replicator, type ReplicatorEvent } from '../../../src/runtime/index.js';
 import { Process } from '../../../src/simulator/process.js';
+import { createReplicator, type Replicator, type ReplicatorEvent } from '../../../src/supervisor/runtime/index.js';
 import { seededRandom } from '../../../src/testing/index.js';
 import type { SentMessages } from '../checks/naming.js';
 import { CheckedSlowPath } from '../checks/slow-path.js';

@@ -1,6 +1,6 @@
 /** The chunked messages of a world with restores. Each chunk has a number of its own, so the other judges see it as a message. */
 import { type ChunkInfo, parseEntry } from '../../../src/modules/entry/index.js';
-import type { StoredEntry } from '../../../src/ports/index.js';
+import type { StoredEntry } from '../../../src/supervisor/ports/index.js';
 import { numbersIn } from './messages.js';
 
 /** The replicator gives an incomplete message up after this time, in milliseconds. */

@@ -1,6 +1,6 @@
 /** Collects the facts by which `known-faults.ts` distinguishes a known fault from a new one. */
 import { hasReached, isSameEntry } from '../../../src/modules/entry/index.js';
-import type { CursorRecord } from '../../../src/ports/index.js';
+import type { CursorRecord } from '../../../src/supervisor/ports/index.js';
 import type { ChunkedMessages } from './chunks.js';
 import type { DuplicateFacts, WorldFacts } from './known-faults.js';
 import type { GivenUp, RemovedCopy, SourceRestore } from './named-losses.js';

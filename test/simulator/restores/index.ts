@@ -1,6 +1,7 @@
 /** The scenario `restore`: clusters go back in time, and the remote must end with every message of the source. */
-import type { MemoryTopic } from '../../../src/adapters/memory/index.js';
+
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
+import type { MemoryTopic } from '../../../src/supervisor/adapters/memory/index.js';
 import type { Kind } from '../worlds/replication-happenings.js';
 import type { SimulationSchedule, SimulationSettings } from '../worlds/schedule.js';
 import { CHUNK_EXPIRY_MS } from './chunks.js';

@@ -1,10 +1,11 @@
 /** Judges a world with restores by what the two topics hold at its end, and by what the replicator has reported. */
-import type { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { UNCHECKED_PRUNING } from '../../../src/core/replication/index.js';
+
 import { hasReached, parseEntry } from '../../../src/modules/entry/index.js';
 import { messageOf } from '../../../src/modules/errors.js';
-import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../../src/ports/index.js';
-import type { ReplicatorEvent } from '../../../src/runtime/index.js';
+import type { MemoryTopic } from '../../../src/supervisor/adapters/memory/index.js';
+import { UNCHECKED_PRUNING } from '../../../src/supervisor/core/replication/index.js';
+import type { CursorRecord, CursorStore, RemoteSupport, StoredEntry } from '../../../src/supervisor/ports/index.js';
+import type { ReplicatorEvent } from '../../../src/supervisor/runtime/index.js';
 import { ChunkedMessages } from './chunks.js';
 import { FaultFacts } from './fault-facts.js';
 import { faultOfDuplicate, faultOfFalseRestore, faultOfUnchecked, type KnownFault } from './known-faults.js';

@@ -5,7 +5,7 @@
  * Most of them need a chunked message that is incomplete on the destination. That message holds back the cursor as well as the
  * watermark, so no new evidence is stored meanwhile.
  */
-import type { RemoteSupport } from '../../../src/ports/index.js';
+import type { RemoteSupport } from '../../../src/supervisor/ports/index.js';
 
 /** The names under which a run counts them. The last three are losses without a report, whose conditions are in `named-losses.ts`. */
 export const KNOWN_FAULTS = {

@@ -1,7 +1,8 @@
 /** In a world with restores, the payload of each message is its number. */
-import type { MemoryTopic } from '../../../src/adapters/memory/index.js';
+
 import { parseEntry, readBatch } from '../../../src/modules/entry/index.js';
-import type { StoredEntry } from '../../../src/ports/index.js';
+import type { MemoryTopic } from '../../../src/supervisor/adapters/memory/index.js';
+import type { StoredEntry } from '../../../src/supervisor/ports/index.js';
 
 type Pruned = ReadonlyMap<number, readonly StoredEntry[]>;
 

@@ -1,7 +1,8 @@
 /** Finds the messages that a restore of the remote may lose without a report, because the manual names their case. */
-import { sourceWentBackAtMs } from '../../../src/core/replication/index.js';
+
 import { hasReached, isAfter, type SourcePosition } from '../../../src/modules/entry/index.js';
-import type { CursorRecord } from '../../../src/ports/index.js';
+import { sourceWentBackAtMs } from '../../../src/supervisor/core/replication/index.js';
+import type { CursorRecord } from '../../../src/supervisor/ports/index.js';
 
 /** A message of the source whose copy the restore has removed. */
 export interface RemovedCopy {

@@ -1,8 +1,14 @@
 /** Gives a simulated process the ports of topics in memory, with a network delay on every call. */
 
 import { messageOf } from '../../../src/modules/errors.js';
-import type { CursorStore, EntrySource, RemoteProducer, RemoteTopic, SendResult } from '../../../src/ports/index.js';
 import { Outage, type Process } from '../../../src/simulator/process.js';
+import type {
+  CursorStore,
+  EntrySource,
+  RemoteProducer,
+  RemoteTopic,
+  SendResult,
+} from '../../../src/supervisor/ports/index.js';
 
 /** Runs a call on the server after one delay, and gives its result to the process after another. */
 async function delayed<T>(process: Process, name: string, call: () => Promise<T>): Promise<T> {

@@ -2,10 +2,11 @@
  * Judges the time before which a status calls all entries replicated, while a restore of the remote heals. A process cannot know of a
  * restore at once. So its status counts only if the process has started after the restore, or has reported it.
  */
-import { lagOfSegments } from '../../../src/core/health/index.js';
-import { UNCHECKED_PRUNING } from '../../../src/core/replication/index.js';
-import type { Replicator } from '../../../src/runtime/index.js';
+
 import type { Process } from '../../../src/simulator/process.js';
+import { lagOfSegments } from '../../../src/supervisor/core/health/index.js';
+import { UNCHECKED_PRUNING } from '../../../src/supervisor/core/replication/index.js';
+import type { Replicator } from '../../../src/supervisor/runtime/index.js';
 import type { VirtualClock } from '../../../src/testing/index.js';
 import { APART_MS, type OwedCopy } from './judge.js';
 

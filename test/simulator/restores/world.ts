@@ -2,18 +2,19 @@
  * Simulates the replication of a topic between two clusters that are backed up and restored, while layouts change and processes
  * die. The cursors are kept on either cluster, and go back with it, or in a store of their own.
  */
-import { MemoryTopic } from '../../../src/adapters/memory/index.js';
-import { canPrune } from '../../../src/core/replication/index.js';
+
 import { batchMessage, type Codecs, encodeBatch, encodeMessage, hasReached } from '../../../src/modules/entry/index.js';
 import { messageOf } from '../../../src/modules/errors.js';
 import { createLayout, mergeSegments, pruneSegment, splitSegment } from '../../../src/modules/layout/index.js';
 import { hashKey, segmentHash } from '../../../src/modules/ring/index.js';
-import type { CursorRecord } from '../../../src/ports/index.js';
-import { createReplicator, type Replicator } from '../../../src/runtime/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
 import { Countdown } from '../../../src/simulator/countdown.js';
 import { Process, type ProcessHost } from '../../../src/simulator/process.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
+import { MemoryTopic } from '../../../src/supervisor/adapters/memory/index.js';
+import { canPrune } from '../../../src/supervisor/core/replication/index.js';
+import type { CursorRecord } from '../../../src/supervisor/ports/index.js';
+import { createReplicator, type Replicator } from '../../../src/supervisor/runtime/index.js';
 import { seededRandom } from '../../../src/testing/index.js';
 import { Claims } from '../link/claims.js';
 import type { SimulationSchedule, SimulationSettings } from '../worlds/schedule.js';

@@ -1,7 +1,8 @@
 /** One process as its simulated ports see it: makes their calls, and records what its supervisor has open. */
-import type { Clock } from '../../../src/ports/index.js';
+
 import { Countdown } from '../../../src/simulator/countdown.js';
 import { never, Process } from '../../../src/simulator/process.js';
+import type { Clock } from '../../../src/supervisor/ports/index.js';
 import type { Stage } from './stage.js';
 
 /** Why a replicator must not send. */

@@ -1,6 +1,7 @@
 /** The ports of one cluster, in one process. */
-import { namespaceOf } from '../../../src/core/selection/index.js';
+
 import { orAborted } from '../../../src/platform/index.js';
+import { namespaceOf } from '../../../src/supervisor/core/selection/index.js';
 import type {
   ClusterLease,
   ExchangeHandler,
@@ -9,7 +10,7 @@ import type {
   PeerChannel,
   SupervisedCluster,
   TopicListUpdate,
-} from '../../../src/ports/index.js';
+} from '../../../src/supervisor/ports/index.js';
 import type { Agent } from './agent.js';
 import type { SimulatedCluster } from './cluster.js';
 import { SharedTopicPorts } from './shared-topic-ports.js';

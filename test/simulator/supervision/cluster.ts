@@ -1,8 +1,8 @@
 /** The stored state of a simulated cluster: its topics, its lease, its policies and its pauses. */
 import type { Layout } from '../../../src/modules/layout/index.js';
 import { Notifier } from '../../../src/platform/index.js';
-import type { ExchangeHandler, ProcessNotice } from '../../../src/ports/index.js';
 import type { Process } from '../../../src/simulator/process.js';
+import type { ExchangeHandler, ProcessNotice } from '../../../src/supervisor/ports/index.js';
 import { CLUSTERS, type Stage } from './stage.js';
 import { StoredTopic } from './stored-topic.js';
 

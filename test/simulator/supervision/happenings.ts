@@ -1,7 +1,7 @@
 /** The random events of a simulation. */
 
-import type { Direction, GivenSettings } from '../../../src/core/selection/index.js';
 import { createLayout, splitSegment } from '../../../src/modules/layout/index.js';
+import type { Direction, GivenSettings } from '../../../src/supervisor/core/selection/index.js';
 import type { SimulatedCluster } from './cluster.js';
 import { CLUSTERS, directionKey, TOPICS } from './stage.js';
 import type { SupervisorProcess } from './supervisor-process.js';

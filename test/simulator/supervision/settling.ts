@@ -1,8 +1,13 @@
 /** Ends all faults, and checks that the supervisors then reach the state that their settings ask for. */
 
-import { defaultSettings, namespaceOf, type Selection, settingsFor } from '../../../src/core/selection/index.js';
 import { equalShapes, shapeOf } from '../../../src/modules/join-lattice/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
+import {
+  defaultSettings,
+  namespaceOf,
+  type Selection,
+  settingsFor,
+} from '../../../src/supervisor/core/selection/index.js';
 import { remove } from './happenings.js';
 import { checkSleepers, sleepFaults } from './sleep-checks.js';
 import { CLUSTERS, directionKey, TOPICS } from './stage.js';

@@ -1,5 +1,5 @@
 import type { Layout } from '../../../src/modules/layout/index.js';
-import type { DirectionConnection, SupervisedTopic } from '../../../src/ports/index.js';
+import type { DirectionConnection, SupervisedTopic } from '../../../src/supervisor/ports/index.js';
 import { directionKey } from './stage.js';
 import { TopicPorts } from './topic-ports.js';
 

@@ -1,5 +1,5 @@
 /** Judges supervisors whose idle topics sleep. */
-import type { Direction } from '../../../src/core/selection/index.js';
+import type { Direction } from '../../../src/supervisor/core/selection/index.js';
 import { directionKey } from './stage.js';
 import type { World } from './world.js';
 

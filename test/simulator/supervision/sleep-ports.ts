@@ -1,5 +1,5 @@
 /** The ports with which the topics of a simulated cluster sleep, and with which processes divide them. */
-import type { MeetProcesses, SupervisedCluster, WatchIdle } from '../../../src/ports/index.js';
+import type { MeetProcesses, SupervisedCluster, WatchIdle } from '../../../src/supervisor/ports/index.js';
 import type { Agent } from './agent.js';
 import type { SimulatedCluster } from './cluster.js';
 

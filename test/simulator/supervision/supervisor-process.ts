@@ -1,8 +1,8 @@
 /** A simulated process that runs a supervisor. */
 import { messageOf } from '../../../src/modules/errors.js';
-import type { Supervisor, SupervisorSettings } from '../../../src/runtime/index.js';
-import { createSupervisor } from '../../../src/runtime/supervisor/index.js';
 import { Outage } from '../../../src/simulator/process.js';
+import type { Supervisor, SupervisorSettings } from '../../../src/supervisor/runtime/index.js';
+import { createSupervisor } from '../../../src/supervisor/runtime/supervisor/index.js';
 import { Agent } from './agent.js';
 import type { SimulatedCluster } from './cluster.js';
 import { clusterPorts } from './cluster-ports.js';

@@ -1,7 +1,13 @@
 /** The ports of one topic on one cluster, in one process. They check what the supervisor does with them. */
 import type { Layout } from '../../../src/modules/layout/index.js';
-import type { CursorStore, EntrySource, LayoutHost, RemoteTopic, SupervisedTopic } from '../../../src/ports/index.js';
 import { Outage } from '../../../src/simulator/process.js';
+import type {
+  CursorStore,
+  EntrySource,
+  LayoutHost,
+  RemoteTopic,
+  SupervisedTopic,
+} from '../../../src/supervisor/ports/index.js';
 import type { Agent } from './agent.js';
 import type { SimulatedCluster } from './cluster.js';
 import { directionKey } from './stage.js';

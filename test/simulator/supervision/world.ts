@@ -1,7 +1,8 @@
 /** The clusters and processes of one simulation. */
-import type { SupervisorSettings } from '../../../src/runtime/index.js';
+
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
+import type { SupervisorSettings } from '../../../src/supervisor/runtime/index.js';
 import { seededRandom } from '../../../src/testing/index.js';
 import { SimulatedCluster } from './cluster.js';
 import { CLUSTERS, type Stage } from './stage.js';

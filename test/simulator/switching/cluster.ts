@@ -9,7 +9,7 @@ import {
   splitSegment,
 } from '../../../src/modules/layout/index.js';
 import { hashKey, segmentHash } from '../../../src/modules/ring/index.js';
-import type { CursorRecord, FailoverRecord } from '../../../src/ports/index.js';
+import type { CursorRecord, FailoverRecord } from '../../../src/supervisor/ports/index.js';
 import { type Message, openMessages, SimulatedSegment, type Stored } from './segment.js';
 
 /** How the connected consumers share each segment. They are named after what a broker can tell about them. */

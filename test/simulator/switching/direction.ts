@@ -3,10 +3,11 @@
  * The faults of its calls belong to the simulation of replication.
  */
 
-import { recordOf } from '../../../src/core/replication/index.js';
 import { producerKey, type SegmentIdentity } from '../../../src/modules/dedup-keys/index.js';
 import { joinBuffers, lowestPosition, readEntry, type SourcePosition } from '../../../src/modules/entry/index.js';
 import { Notifier } from '../../../src/platform/index.js';
+import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
+import { recordOf } from '../../../src/supervisor/core/replication/index.js';
 import type {
   Clock,
   CursorRecord,
@@ -15,9 +16,8 @@ import type {
   RemoteTopic,
   Send,
   SendResult,
-} from '../../../src/ports/index.js';
-import { createReplicator, type Replicator } from '../../../src/runtime/index.js';
-import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
+} from '../../../src/supervisor/ports/index.js';
+import { createReplicator, type Replicator } from '../../../src/supervisor/runtime/index.js';
 import type { SimulatedCluster } from './cluster.js';
 import type { SimulatedSegment, Stored } from './segment.js';
 

@@ -8,8 +8,12 @@
  * - When everything is consumed, the standby clusters acknowledge everything too.
  */
 import { messageOf } from '../../../src/modules/errors.js';
-import { failOverSubscription, SubscriptionFollower, switchSubscription } from '../../../src/runtime/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
+import {
+  failOverSubscription,
+  SubscriptionFollower,
+  switchSubscription,
+} from '../../../src/supervisor/runtime/index.js';
 import type { SimulatedCluster } from './cluster.js';
 import { SwitchingWorld } from './world.js';
 

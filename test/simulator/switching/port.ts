@@ -1,8 +1,8 @@
 /** The port through which the production code sees a simulated cluster. Every call takes time, and may fail. */
 
-import { isUnacknowledged } from '../../../src/core/subscriptions/index.js';
 import { IsthmusError } from '../../../src/modules/errors.js';
-import type { LockedSubscription, ObservedSegment, SubscriptionCluster } from '../../../src/ports/index.js';
+import { isUnacknowledged } from '../../../src/supervisor/core/subscriptions/index.js';
+import type { LockedSubscription, ObservedSegment, SubscriptionCluster } from '../../../src/supervisor/ports/index.js';
 import type { SimulatedCluster } from './cluster.js';
 import { deliveryOf, type SimulatedSegment, type Stored } from './segment.js';
 

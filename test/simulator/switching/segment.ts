@@ -1,8 +1,8 @@
 /** A simulated segment with the state of one subscription: any message can be acknowledged, and markers count as backlog. */
 
-import { ackSetOf } from '../../../src/core/subscriptions/index.js';
 import { comparePositions, LAST_ID, type SourcePosition } from '../../../src/modules/entry/index.js';
-import type { DeliveredEntry, StoredEntry } from '../../../src/ports/index.js';
+import { ackSetOf } from '../../../src/supervisor/core/subscriptions/index.js';
+import type { DeliveredEntry, StoredEntry } from '../../../src/supervisor/ports/index.js';
 
 export interface Message {
   /** Unique among all clusters. */

@@ -1,8 +1,9 @@
 /** Two or three simulated clusters with producers, replication, retention and the consumers of one subscription. */
-import type { Clock, SubscriptionCluster } from '../../../src/ports/index.js';
-import type { SubscriptionTopic } from '../../../src/runtime/index.js';
+
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
+import type { Clock, SubscriptionCluster } from '../../../src/supervisor/ports/index.js';
+import type { SubscriptionTopic } from '../../../src/supervisor/runtime/index.js';
 import { seededRandom } from '../../../src/testing/index.js';
 import { type Attachment, SimulatedCluster } from './cluster.js';
 import { SimulatedDirection } from './direction.js';

@@ -4,7 +4,6 @@
  * replication are checked at every call and every stored entry.
  */
 
-import { canPrune } from '../../../src/core/replication/index.js';
 import type { Codec, Codecs } from '../../../src/modules/entry/index.js';
 import { IsthmusError } from '../../../src/modules/errors.js';
 import {
@@ -18,6 +17,7 @@ import {
 } from '../../../src/modules/layout/index.js';
 import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
 import { Timeline } from '../../../src/simulator/timeline.js';
+import { canPrune } from '../../../src/supervisor/core/replication/index.js';
 import { seededRandom } from '../../../src/testing/index.js';
 import { type Repeat, Truth } from '../checks/truth.js';
 import { isClassic, legacyLayout, migratedLayout } from '../cluster/classic-layouts.js';

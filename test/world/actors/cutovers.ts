@@ -1,6 +1,6 @@
 /** The operator's cut-overs and undos, and the way of the applications from one cluster to the other. */
 import { groupMember } from '../../../src/pulsar/adapter/cluster/index.js';
-import { cutOverGroup, undoGroup } from '../../../src/runtime/index.js';
+import { cutOverGroup, undoGroup } from '../../../src/supervisor/runtime/index.js';
 import { judgeCutover, judgeUndo } from '../judges/cutover.js';
 import { uses } from '../plan/features.js';
 import type { World } from '../world.js';

@@ -2,7 +2,7 @@
 
 import { failOverSubscription, type SubscriptionCluster, switchSubscription } from '../../../src/index.js';
 import { supervisedCluster } from '../../../src/pulsar/adapter/cluster/index.js';
-import { declareMirror, loadRoles, resyncSubscription } from '../../../src/runtime/index.js';
+import { declareMirror, loadRoles, resyncSubscription } from '../../../src/supervisor/runtime/index.js';
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { Commands } from './commands.js';

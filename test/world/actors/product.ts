@@ -1,8 +1,8 @@
 /** Builds the product's objects for a world, as a program of a user does, with the default timings. */
 
-import { type Move, moveOf } from '../../../src/core/selection/index.js';
 import { createSupervisor, defaultCodecs, type Supervisor, type SupervisorSettings } from '../../../src/index.js';
 import { type MoveEnds, PulsarConnection, supervisedCluster } from '../../../src/pulsar/adapter/cluster/index.js';
+import { type Move, moveOf } from '../../../src/supervisor/core/selection/index.js';
 import { ADMIN, tokenOf } from '../broker/access.js';
 import { serviceUrlOf } from '../broker/connection.js';
 import type { Loop } from '../machine/loop.js';

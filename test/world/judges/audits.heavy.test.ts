@@ -19,14 +19,14 @@ it('a warning of deleted messages is right if a process is down for longer than 
 it.each([
   {
     what: 'warns although the retention has kept all messages',
-    file: 'runtime/audit/holes.ts',
+    file: 'supervisor/runtime/audit/holes.ts',
     from: '?.[0] ?? this.withCopy;',
     to: '?.[0] ?? 0;',
     rule: 'truth: false alarm',
   },
   {
     what: 'never starts',
-    file: 'runtime/supervisor/direction-audit.ts',
+    file: 'supervisor/runtime/supervisor/direction-audit.ts',
     from: 'if (plan?.audit === undefined) return;',
     to: 'return;',
     rule: 'progress: audit',
@@ -46,7 +46,7 @@ it('the judge objects to an audit that calls the messages of deleted ledgers ver
   expect((await runWorld(plan)).violations).toEqual([]);
   const worlds = await buildWorlds({
     what: 'the verified time stays after a deletion',
-    file: 'runtime/audit/round.ts',
+    file: 'supervisor/runtime/audit/round.ts',
     from: 'sinceMs: hasUncompared || isUnknown ? nowMs : before.sinceMs,',
     to: 'sinceMs: before.sinceMs,',
   });

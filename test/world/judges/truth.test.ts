@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeDifferences } from '../../../src/core/comparison/verdict.js';
+import { describeDifferences } from '../../../src/supervisor/core/comparison/verdict.js';
 import { isDueToDuplicates } from './truth.js';
 
 const NONE = { missing: 0, changed: 0, extra: 0, outOfOrder: 0, unexamined: 0 };

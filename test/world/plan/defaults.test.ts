@@ -1,7 +1,7 @@
 /** Most users set few options, so the random worlds must run the product with its defaults too. */
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
-import { defaultSettings } from '../../../src/core/selection/topic-settings.js';
+import { defaultSettings } from '../../../src/supervisor/core/selection/topic-settings.js';
 import { Product } from '../actors/product.js';
 import { Loop } from '../machine/loop.js';
 import type { Mix } from './mix.js';

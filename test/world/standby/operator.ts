@@ -1,6 +1,5 @@
 /** The commands of the operator. Each is a process of its own, and a judge gets its result. */
 
-import { verdictOf } from '../../../src/core/comparison/index.js';
 import type { CheckResult } from '../../../src/index.js';
 import { sharedAbortController, systemClock } from '../../../src/platform/index.js';
 import type { FollowedTopic } from '../../../src/pulsar/classic/ports/index.js';
@@ -17,6 +16,7 @@ import {
   verifyClassicTopic,
   verifyReplicated,
 } from '../../../src/pulsar/classic/verify/verify-classic.js';
+import { verdictOf } from '../../../src/supervisor/core/comparison/index.js';
 import { Commands } from '../actors/commands.js';
 import { CODECS } from '../actors/product.js';
 import { show } from '../actors/program.js';

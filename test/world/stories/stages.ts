@@ -6,8 +6,8 @@ import {
   type SubscriptionCluster,
   switchSubscription,
 } from '../../../src/index.js';
-import * as storage from '../../adapters/storage/standby-stage.js';
 import * as classic from '../../pulsar/classic/sync/standby-stage.js';
+import * as storage from '../../supervisor/adapters/storage/standby-stage.js';
 import type { Broker } from '../broker/broker.js';
 import { onModel, onModels } from '../on-model.js';
 import { TOPIC } from '../plan/plain.js';

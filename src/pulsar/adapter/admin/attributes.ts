@@ -3,10 +3,10 @@
  * a scalable topic are immutable, so they are set in the request that creates the topic.
  */
 
-import type { LookUp } from '../../../core/topic-creation/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { RETRY, retry, systemClock } from '../../../platform/index.js';
-import type { CreationResult, TopicAttributes, TopicKind } from '../../../ports/index.js';
+import type { LookUp } from '../../../supervisor/core/topic-creation/index.js';
+import type { CreationResult, TopicAttributes, TopicKind } from '../../../supervisor/ports/index.js';
 import { objectOf } from './answers.js';
 import { EARLIEST, subscriptionInPath } from './classic.js';
 import { COMPACTION, durableOnly } from './durable.js';

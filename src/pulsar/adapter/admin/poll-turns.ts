@@ -2,8 +2,9 @@
  * Limits a kind of poll that each topic repeats: to a quota, and to a few at once while the admin REST is busy. The polls of a
  * thousand topics could otherwise fill its queue for good, and the opening of a producer would wait there.
  */
-import { PollQuota } from '../../../core/poll-quota.js';
+
 import { backgroundTimer, ConcurrencyLimit, systemClock } from '../../../platform/index.js';
+import { PollQuota } from '../../../supervisor/core/poll-quota.js';
 
 const AT_ONCE = 4;
 const CHECK_MS = 20;

@@ -1,7 +1,7 @@
 /** Reads the backlog quotas that apply to a topic, whether the topic, its namespace or the brokers have set them. */
 import { z } from 'zod';
-import type { BacklogSize } from '../../../core/comparison/index.js';
-import { namespaceOf } from '../../../core/selection/index.js';
+import type { BacklogSize } from '../../../supervisor/core/comparison/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { byName, reader, resultOf } from './answers.js';
 import { isClassic } from './classic.js';

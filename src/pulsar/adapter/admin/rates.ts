@@ -1,7 +1,7 @@
 /** Reads the dispatch rate that all consumers of a partition or a segment share, and the traffic that it has. */
 import { z } from 'zod';
-import type { Rate } from '../../../core/comparison/index.js';
-import { namespaceOf } from '../../../core/selection/index.js';
+import type { Rate } from '../../../supervisor/core/comparison/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { byName, reader } from './answers.js';
 import { isClassic } from './classic.js';

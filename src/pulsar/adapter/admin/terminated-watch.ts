@@ -4,7 +4,7 @@
  * at once. Polls find the segments that isthmus neither reads nor writes.
  */
 import { Notifier, sharedAbortController } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { plainName } from './paths.js';
 

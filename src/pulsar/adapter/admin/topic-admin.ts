@@ -4,15 +4,15 @@
  */
 
 import { z } from 'zod';
+import { messageOf, show } from '../../../modules/errors.js';
+import { parseLayout } from '../../../modules/layout/index.js';
+import { detached } from '../../../platform/index.js';
 import {
   type Creation,
   type LookUp,
   type LookUpFailure,
   MAX_INITIAL_SEGMENTS,
-} from '../../../core/topic-creation/index.js';
-import { messageOf, show } from '../../../modules/errors.js';
-import { parseLayout } from '../../../modules/layout/index.js';
-import { detached } from '../../../platform/index.js';
+} from '../../../supervisor/core/topic-creation/index.js';
 import type {
   CreationResult,
   ListedSegment,
@@ -20,7 +20,7 @@ import type {
   TopicAttributes,
   TopicLookUps,
   TopicName,
-} from '../../../ports/index.js';
+} from '../../../supervisor/ports/index.js';
 import { COUNT, reader, texts } from './answers.js';
 import { addToScalable, giveAttributes, readAttributes } from './attributes.js';
 import { AdminHttp, reasonOf, saidIn } from './http.js';

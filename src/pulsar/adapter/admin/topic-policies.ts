@@ -1,6 +1,7 @@
 /** Reads the policies that a topic has itself. They override those of its namespace. Before Pulsar 5.0.2, scalable topics have none. */
-import { namespaceOf } from '../../../core/selection/index.js';
+
 import { ConcurrencyLimit } from '../../../platform/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { PulsarAdmin } from './admin.js';
 import { isAbsent } from './answers.js';
 import { type Known, type Values, valuesOf } from './limits.js';

@@ -1,8 +1,9 @@
 /** The audit of a scalable topic or a move keeps no messages. So both clusters need a retention that outlasts its pauses. */
-import { placeText } from '../../../core/health/index.js';
-import { namespaceOf, settingsFor } from '../../../core/selection/index.js';
+
 import { getOrCreate } from '../../../platform/index.js';
-import type { PlacedFinding, PlannedMove } from '../../../ports/index.js';
+import { placeText } from '../../../supervisor/core/health/index.js';
+import { namespaceOf, settingsFor } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding, PlannedMove } from '../../../supervisor/ports/index.js';
 import {
   type AdminResult,
   appliedPolicies,

@@ -1,8 +1,9 @@
 /** Finds the topics of an existing installation that the defaults of 0.13.0 treat differently. */
-import { placeText } from '../../../core/health/index.js';
-import { namespaceOf, type Selection, settingsFor } from '../../../core/selection/index.js';
+
 import { orUndefined } from '../../../platform/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { placeText } from '../../../supervisor/core/health/index.js';
+import { namespaceOf, type Selection, settingsFor } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { deduplicationOf } from '../topic/index.js';
 import { each } from './each.js';
 import type { OwnTtls } from './own-ttls.js';

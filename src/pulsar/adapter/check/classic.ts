@@ -1,6 +1,9 @@
 /** Checks whether the topics of `classicTopics` can be compared, and whether their subscriptions can be synced and switched. */
-import { observerCosts } from '../../../core/comparison/index.js';
-import { placeText, type Uncovered } from '../../../core/health/index.js';
+
+import { messageOf } from '../../../modules/errors.js';
+import { getOrCreate } from '../../../platform/index.js';
+import { observerCosts } from '../../../supervisor/core/comparison/index.js';
+import { placeText, type Uncovered } from '../../../supervisor/core/health/index.js';
 import {
   type ClassicTopicSettings,
   classicSettingsFor,
@@ -10,10 +13,8 @@ import {
   listedSubscriptions,
   matches,
   namespaceOf,
-} from '../../../core/selection/index.js';
-import { messageOf } from '../../../modules/errors.js';
-import { getOrCreate } from '../../../platform/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+} from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { classicFindings, destinationsOf, isObserved, type Site, Sites } from '../classic/index.js';
 import { namesMissingRight } from '../connection/index.js';
 import { each } from './each.js';

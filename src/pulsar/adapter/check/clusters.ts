@@ -1,14 +1,14 @@
 /** While a supervisor replicates, it repeats these checks for the clusters and topics that it cannot use yet. */
-import { isFault, placed, uncoveredFindings } from '../../../core/health/index.js';
+import { isFault, placed, uncoveredFindings } from '../../../supervisor/core/health/index.js';
 import {
   followsPolicies,
   replicates,
   type Selection,
   settingsFor,
   watchedNamespaces,
-} from '../../../core/selection/index.js';
-import type { PlacedFinding, PoliciesRead } from '../../../ports/index.js';
-import type { CheckedClusters } from '../../../ports/private/index.js';
+} from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding, PoliciesRead } from '../../../supervisor/ports/index.js';
+import type { CheckedClusters } from '../../../supervisor/ports/private/index.js';
 import { nameObstacle } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import {

@@ -1,5 +1,5 @@
 import { ConcurrencyLimit } from '../../../platform/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 
 /** How many topics or namespaces are checked at once. */
 const AT_ONCE = 16;

@@ -1,9 +1,9 @@
 /** Finds what the state topic of a cluster still has of topics that are no longer replicated, and records that cannot be read. */
 
-import { placed } from '../../../core/health/index.js';
-import { namespaceOf, type Selection, settingsFor } from '../../../core/selection/index.js';
 import { messageOf, NewerVersionError, show } from '../../../modules/errors.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { placed } from '../../../supervisor/core/health/index.js';
+import { namespaceOf, type Selection, settingsFor } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { isAbsent, plainName } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { isConfiguredMove } from '../connection/index.js';

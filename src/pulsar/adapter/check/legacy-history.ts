@@ -2,10 +2,11 @@
  * Warns before the first copy of a topic that Pulsar has migrated in place. Its legacy segments are copied from their oldest entry, and
  * only the copies that the destination still stores show what Pulsar's replicator has sent already.
  */
-import { placeText } from '../../../core/health/index.js';
-import { settingsFor } from '../../../core/selection/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { placeText } from '../../../supervisor/core/health/index.js';
+import { settingsFor } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { resultOf } from '../admin/index.js';
 import { type LegacyPartition, legacyHistory, startAtFinding, TAKE_OVER_PAGE } from '../connection/index.js';
 import { subscriptionsOf } from '../topic/index.js';

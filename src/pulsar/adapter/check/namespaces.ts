@@ -1,6 +1,6 @@
 /** Names the replicated namespaces that no entry covers, in the tenants that have a prepared failover. No pattern finds a new namespace. */
-import { matches, namespaceOf } from '../../../core/selection/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { matches, namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { type AdminFailure, isAbsent, valuesOf } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { each } from './each.js';

@@ -1,6 +1,6 @@
 /** The findings for what the check should have covered, and could not read. */
-import { placeText } from '../../../core/health/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { placeText } from '../../../supervisor/core/health/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 
 type Place = PlacedFinding['place'];
 

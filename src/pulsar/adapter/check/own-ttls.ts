@@ -1,6 +1,6 @@
 /** Reads the times to live that scalable topics have themselves. Each topic takes a request, so only `check` reads them all. */
-import { namespaceOf } from '../../../core/selection/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { isAbsent, scalableValues } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { each } from './each.js';

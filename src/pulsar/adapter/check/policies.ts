@@ -1,6 +1,7 @@
 /** Compares the policies of the namespaces with what replication needs of them. */
 
-import { placed, placeText } from '../../../core/health/index.js';
+import { messageOf } from '../../../modules/errors.js';
+import { placed, placeText } from '../../../supervisor/core/health/index.js';
 import {
   allSettings,
   createsWithAttributes,
@@ -9,10 +10,9 @@ import {
   namespaceOf,
   type Selection,
   settingsFor,
-} from '../../../core/selection/index.js';
-import { CREATION_RIGHTS } from '../../../core/topic-creation/index.js';
-import { messageOf } from '../../../modules/errors.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+} from '../../../supervisor/core/selection/index.js';
+import { CREATION_RIGHTS } from '../../../supervisor/core/topic-creation/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import {
   type AdminFailure,
   isAbsent,

@@ -1,10 +1,10 @@
 /** Names what replication changes in the auto-scale policy of a topic. */
 
-import { placeText } from '../../../core/health/index.js';
-import { settingsFor } from '../../../core/selection/index.js';
 import { messageOf } from '../../../modules/errors.js';
-import type { PlacedFinding } from '../../../ports/index.js';
 import { DEFAULT_CAPS } from '../../../replication/convergence/index.js';
+import { placeText } from '../../../supervisor/core/health/index.js';
+import { settingsFor } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { resultOf } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { NO_MERGES, PulsarScaling, scalingStatistics } from '../layout/index.js';

@@ -1,8 +1,9 @@
 /** Turns the comparison of a topic with its standbys into findings. */
-import { placeText } from '../../../core/health/index.js';
-import { namespaceOf, settingsFor } from '../../../core/selection/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { placeText } from '../../../supervisor/core/health/index.js';
+import { namespaceOf, settingsFor } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { type StandbyGap, standbyComparison } from '../move/index.js';
 import { each } from './each.js';
 import { notChecked, policiesHidden } from './not-checked.js';

@@ -1,4 +1,4 @@
-import { namespaceOf } from '../../../core/selection/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import { isAbsent, plainName, resultOf } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { directionOf, type NamedDirection } from '../topic/index.js';

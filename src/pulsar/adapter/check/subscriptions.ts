@@ -1,6 +1,8 @@
 /** Checks the settings `subscriptions` and `active`. */
 
-import type { Uncovered } from '../../../core/health/index.js';
+import { messageOf } from '../../../modules/errors.js';
+import { didYouMean, getOrCreate } from '../../../platform/index.js';
+import type { Uncovered } from '../../../supervisor/core/health/index.js';
 import {
   listedSubscriptions,
   namespaceOf,
@@ -9,11 +11,9 @@ import {
   settingsFor,
   subscriptionsFor,
   unlistedSubscriptions,
-} from '../../../core/selection/index.js';
-import { CLUSTER_ROLES, joinRoles, NO_ROLES, roleOf } from '../../../core/subscriptions/index.js';
-import { messageOf } from '../../../modules/errors.js';
-import { didYouMean, getOrCreate } from '../../../platform/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+} from '../../../supervisor/core/selection/index.js';
+import { CLUSTER_ROLES, joinRoles, NO_ROLES, roleOf } from '../../../supervisor/core/subscriptions/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { applicationSubscriptions } from '../subscriptions/index.js';
 import { each } from './each.js';
 import { notChecked } from './not-checked.js';

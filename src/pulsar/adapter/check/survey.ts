@@ -1,8 +1,9 @@
 /** Lists the scalable topics of the clusters. */
-import { type Selection, selectedAmong } from '../../../core/selection/index.js';
+
 import { getOrCreate } from '../../../platform/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
-import type { Survey } from '../../../ports/private/index.js';
+import { type Selection, selectedAmong } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
+import type { Survey } from '../../../supervisor/ports/private/index.js';
 import { isAbsent } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { notChecked } from './not-checked.js';

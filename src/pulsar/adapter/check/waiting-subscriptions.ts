@@ -1,6 +1,6 @@
 /** Names the subscriptions that exist on a standby, and that isthmus will not sync until a command makes them mirrors. */
-import { placeText } from '../../../core/health/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { placeText } from '../../../supervisor/core/health/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { destinationsOf, type Site } from '../classic/index.js';
 
 interface Existing {

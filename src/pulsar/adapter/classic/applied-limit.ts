@@ -1,5 +1,5 @@
 /** Reads a limit that applies to a classic topic. */
-import { namespaceOf } from '../../../core/selection/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import { type PulsarAdmin, policyNamed, readNamespace, resultOf, topicPolicies } from '../admin/index.js';
 
 /** The value of the topic, the namespace or the brokers. 0 if none is set, and undefined if one may be hidden from the role. */

@@ -1,6 +1,7 @@
 /** Measures and clears the backlogs of the audit's subscriptions on a classic topic. */
-import { type AuditBacklog, hasQuota } from '../../../core/comparison/index.js';
+
 import { systemClock, timeOfDay } from '../../../platform/index.js';
+import { type AuditBacklog, hasQuota } from '../../../supervisor/core/comparison/index.js';
 import {
   backlogsIn,
   isAbsent,

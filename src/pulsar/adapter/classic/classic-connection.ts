@@ -1,7 +1,8 @@
 /** What this folder uses of the connection to a cluster, which in turn offers the ports of this folder. */
-import type { ReadPace } from '../../../core/comparison/index.js';
+
 import type { Segment } from '../../../modules/layout/index.js';
-import type { AuditedTopic } from '../../../ports/index.js';
+import type { ReadPace } from '../../../supervisor/core/comparison/index.js';
+import type { AuditedTopic } from '../../../supervisor/ports/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import type { StateTopic } from '../state/index.js';

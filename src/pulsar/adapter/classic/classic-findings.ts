@@ -1,8 +1,8 @@
 /** Decides what the policies and subscriptions of a classic topic mean for `verify`, the audit, syncing and `switch`. */
-import { placeText, unselectedConditions } from '../../../core/health/index.js';
-import { type ClassicTopicSettings, coverOf } from '../../../core/selection/index.js';
-import { isKeptByPulsar, keeperOf, replicatedSubscriptionText } from '../../../core/subscriptions/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { placeText, unselectedConditions } from '../../../supervisor/core/health/index.js';
+import { type ClassicTopicSettings, coverOf } from '../../../supervisor/core/selection/index.js';
+import { isKeptByPulsar, keeperOf, replicatedSubscriptionText } from '../../../supervisor/core/subscriptions/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import type { Site } from './classic-sites.js';
 
 export interface ClassicFacts {

@@ -1,8 +1,8 @@
 /** Reads what one cluster has of a classic topic. Each function rejects if the cluster fails. */
 
-import { namespaceOf } from '../../../core/selection/index.js';
-import type { Claim } from '../../../core/subscriptions/index.js';
 import { getOrCreate } from '../../../platform/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { Claim } from '../../../supervisor/core/subscriptions/index.js';
 import { claimOf, isSynced } from '../../classic/decide/index.js';
 import type { ClassicTopics } from '../../classic/ports/index.js';
 import {

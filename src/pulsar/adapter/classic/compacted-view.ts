@@ -1,7 +1,7 @@
 /** Reads a classic topic as a reader of its compacted view does: the result of the last compaction, and then the log. */
 import { LAST_ID } from '../../../modules/entry/index.js';
 import { systemClock } from '../../../platform/index.js';
-import type { AuditedTopic } from '../../../ports/index.js';
+import type { AuditedTopic } from '../../../supervisor/ports/index.js';
 import { CompactedReader, PacedFlow } from '../reading/index.js';
 import { segmentTopic } from '../topic/index.js';
 import type { ClassicConnection, ComparisonReads } from './classic-connection.js';

@@ -1,9 +1,9 @@
 /** The subscriptions of a classic topic that Pulsar's own replicator copies. All requests need only the right to consume. */
 import { z } from 'zod';
-import { lacksPosition } from '../../../core/comparison/index.js';
-import { isSelectable, namespaceOf } from '../../../core/selection/index.js';
 import { LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
 import { getOrCreate, systemClock } from '../../../platform/index.js';
+import { lacksPosition } from '../../../supervisor/core/comparison/index.js';
+import { isSelectable, namespaceOf } from '../../../supervisor/core/selection/index.js';
 import { fitsQuota, type Stored, type Usage } from '../../classic/decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../../classic/ports/index.js';
 import {

@@ -1,13 +1,13 @@
 /** Looks up and creates the classic topics that Pulsar's own replicator copies, a namespace at a time. */
 
-import { namespaceOf } from '../../../core/selection/index.js';
+import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import {
   type LookUp,
   shapeFromAnswers,
   splitPartitionName,
   type TopicShape,
-} from '../../../core/topic-creation/index.js';
-import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
+} from '../../../supervisor/core/topic-creation/index.js';
 import type { ClassicTopics } from '../../classic/ports/index.js';
 import type { AdminResult, PulsarAdmin } from '../admin/index.js';
 import {

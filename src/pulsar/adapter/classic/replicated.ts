@@ -1,10 +1,10 @@
 /** Reads what Pulsar's own replicator has copied of classic topics. A role that may consume is enough for all but the audit's store. */
 import { z } from 'zod';
-import { prefixOf } from '../../../core/subscriptions/index.js';
-import { splitPartitionName } from '../../../core/topic-creation/index.js';
 import { hasReached, LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout, Segment } from '../../../modules/layout/index.js';
 import { getOrCreate } from '../../../platform/index.js';
+import { prefixOf } from '../../../supervisor/core/subscriptions/index.js';
+import { splitPartitionName } from '../../../supervisor/core/topic-creation/index.js';
 import type { ReplicatedTopics, Replication } from '../../classic/ports/index.js';
 import { isAbsent, isHidden, persistentPath, plainName, resultOf, SYSTEM_TOPIC, texts } from '../admin/index.js';
 import { reasonOf, SERVER_ERROR } from '../protocol/index.js';

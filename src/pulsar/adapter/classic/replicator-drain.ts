@@ -1,7 +1,7 @@
 /** Finds the replicators of a classic topic that have a backlog and do not move, whatever the cause is. Their own cluster shows that. */
 
-import type { Condition } from '../../../core/health/index.js';
 import { allEnded, getOrCreate, systemClock, timeOfDay } from '../../../platform/index.js';
+import type { Condition } from '../../../supervisor/core/health/index.js';
 import { ReplicatorMeter, type StallReason, stallReason } from '../../classic/decide/index.js';
 import { type PulsarAdmin, persistentPath, resultOf, valuesOf } from '../admin/index.js';
 import { parseCursors } from '../subscriptions/index.js';

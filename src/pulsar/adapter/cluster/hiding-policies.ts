@@ -2,8 +2,8 @@
  * Reports the entry filters and the migrations of namespaces. No request of a replicator fails because of them, so only the policies
  * show them. Replication goes on, because neither proves a loss.
  */
-import type { Condition } from '../../../core/health/index.js';
-import { replicatesIn, type Selection } from '../../../core/selection/index.js';
+import type { Condition } from '../../../supervisor/core/health/index.js';
+import { replicatesIn, type Selection } from '../../../supervisor/core/selection/index.js';
 import type { HidingRules } from '../admin/index.js';
 import { hidingFindings } from '../connection/index.js';
 

@@ -1,6 +1,7 @@
 /** Looks after the subscriptions of sleeping topics. They have no consumer, so an operator or an expiry can delete them. */
-import { namespaceOf } from '../../../core/selection/index.js';
+
 import { allEnded } from '../../../platform/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { Known } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { isTaken, reasonOf } from '../protocol/index.js';

@@ -3,10 +3,10 @@
  * the segment is sealed, unloaded or deleted. A reader takes no lock, and changes no subscription.
  */
 
-import { recordOf, resetSessionOf } from '../../../core/replication/index.js';
 import { isAfter, later } from '../../../modules/entry/index.js';
 import { allEnded, getOrCreate } from '../../../platform/index.js';
-import type { IdleWatch, WatchIdle } from '../../../ports/index.js';
+import { recordOf, resetSessionOf } from '../../../supervisor/core/replication/index.js';
+import type { IdleWatch, WatchIdle } from '../../../supervisor/ports/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import {
   type Consumer,

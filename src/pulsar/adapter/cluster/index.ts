@@ -1,6 +1,6 @@
 /** A whole Pulsar cluster: its connections, its checks, its namespace policies, and its ports for the supervisor. */
 
-export type { PoliciesRead } from '../../../ports/index.js';
+export type { PoliciesRead } from '../../../supervisor/ports/index.js';
 export {
   auditPorts,
   checkAccess,

@@ -1,6 +1,6 @@
 /** Creates a cluster's internal topics: the state topic for cursors, and the lock topic for leader election. */
 import { RETRY, retry } from '../../../platform/index.js';
-import type { Finding, Notify } from '../../../ports/index.js';
+import type { Finding, Notify } from '../../../supervisor/ports/index.js';
 import type { AdminFailure } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { checkAnswers, checkUrlsByState, stateRights } from '../connection/index.js';

@@ -1,6 +1,7 @@
 /** Finds out what a cluster has, for the commands of operators. */
-import { type Selection, settingsFor, type TopicSettings } from '../../../core/selection/index.js';
+
 import { ConcurrencyLimit } from '../../../platform/index.js';
+import { type Selection, settingsFor, type TopicSettings } from '../../../supervisor/core/selection/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { readPolicies } from '../connection/index.js';
 import { listTopics } from '../move/index.js';

@@ -6,7 +6,7 @@
 
 import { checkInteger } from '../../../modules/errors.js';
 import { Backoff, callHost, RETRY, sleepOrAbort, systemClock } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import {
   type Closed,
   type Producer,

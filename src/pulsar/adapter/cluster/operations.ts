@@ -1,9 +1,14 @@
 /** Verify, reset and end on Pulsar. They reach the running processes through the state topics, so they work from any machine. */
 
-import { moveOf, type Selection } from '../../../core/selection/index.js';
 import { IsthmusError, messageOf } from '../../../modules/errors.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
-import type { DirectionOperations, NamedDirection, Operations, StoredDirection } from '../../../ports/private/index.js';
+import { moveOf, type Selection } from '../../../supervisor/core/selection/index.js';
+import type {
+  DirectionOperations,
+  NamedDirection,
+  Operations,
+  StoredDirection,
+} from '../../../supervisor/ports/private/index.js';
 import { checkClusters } from '../check/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { auditPorts, repairPorts } from '../connection/index.js';

@@ -3,7 +3,7 @@
  * on the state topic of the destination, because the segments of the repaired topic can be replaced at any time.
  */
 import { RETRY, retry, systemClock } from '../../../platform/index.js';
-import type { RepairPorts } from '../../../ports/index.js';
+import type { RepairPorts } from '../../../supervisor/ports/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { type Closed, type OpenProducerResult, reasonOf } from '../protocol/index.js';
 import { openFailure } from '../remote/index.js';

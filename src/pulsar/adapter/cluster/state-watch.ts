@@ -2,10 +2,11 @@
  * Finds out why the state namespace of a cluster does not serve, and prepares it again if the cluster has returned without it. It asks
  * in the background, and only once while all is well.
  */
-import { type Condition, conditionOf } from '../../../core/health/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
-import type { Finding, Notify } from '../../../ports/index.js';
+import { type Condition, conditionOf } from '../../../supervisor/core/health/index.js';
+import type { Finding, Notify } from '../../../supervisor/ports/index.js';
 import { checkAnswers, checkStateIsLocal, type PulsarConnection } from '../connection/index.js';
 import { createState } from './internal-topics.js';
 

@@ -1,9 +1,9 @@
 /** Resets or removes the subscriptions, cursors and pauses of one direction of a topic. */
 
-import { resetChanges } from '../../../core/replication/index.js';
 import { RETRY, retry, systemTimer } from '../../../platform/index.js';
-import type { CursorRecord } from '../../../ports/index.js';
-import type { KeptBacklog } from '../../../ports/private/index.js';
+import { resetChanges } from '../../../supervisor/core/replication/index.js';
+import type { CursorRecord } from '../../../supervisor/ports/index.js';
+import type { KeptBacklog } from '../../../supervisor/ports/private/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { isClassic, nameObstacle } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';

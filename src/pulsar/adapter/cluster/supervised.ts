@@ -1,11 +1,11 @@
 /** A Pulsar cluster as the supervisor uses it. */
 
-import { replicates } from '../../../core/selection/index.js';
 import type { Caps } from '../../../modules/merge-rule/internal.js';
 import { detached, orAborted, systemClock, timeOfDay } from '../../../platform/index.js';
-import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../ports/index.js';
-import type { FigureKeeper } from '../../../ports/private/index.js';
 import { DEFAULT_CAPS } from '../../../replication/convergence/index.js';
+import { replicates } from '../../../supervisor/core/selection/index.js';
+import type { ClusterLease, Finding, SupervisedCluster, TopicListUpdate } from '../../../supervisor/ports/index.js';
+import type { FigureKeeper } from '../../../supervisor/ports/private/index.js';
 import type { ClassicCluster } from '../../classic/ports/index.js';
 import { twinFilter } from '../admin/index.js';
 import {

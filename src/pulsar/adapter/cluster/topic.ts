@@ -9,7 +9,7 @@ import type {
   LayoutHost,
   Notify,
   SupervisedTopic,
-} from '../../../ports/index.js';
+} from '../../../supervisor/ports/index.js';
 import { deleteOldSegments, replaceTerminated } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import {

@@ -2,11 +2,17 @@
  * Reads the mirrors of scalable topics on one cluster that no follower watches, because the configuration does not select them. The
  * stored roles name them, so other topics cost no request.
  */
-import { type Condition, type ScalableStandby, unreadStandby, unselectedScalable } from '../../../core/health/index.js';
-import { coverOf, type Selection, settingsFor } from '../../../core/selection/index.js';
-import { CLUSTER_ROLES } from '../../../core/subscriptions/index.js';
+
 import { IsthmusError, messageOf } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
+import {
+  type Condition,
+  type ScalableStandby,
+  unreadStandby,
+  unselectedScalable,
+} from '../../../supervisor/core/health/index.js';
+import { coverOf, type Selection, settingsFor } from '../../../supervisor/core/selection/index.js';
+import { CLUSTER_ROLES } from '../../../supervisor/core/subscriptions/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { pulsarSubscriptions } from '../subscriptions/index.js';
 import { storeOf } from '../topic/index.js';

@@ -3,7 +3,7 @@
 import { isRecord } from '../../../modules/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import { orUndefined, systemClock, timeOfDay } from '../../../platform/index.js';
-import type { AuditedTopic, AuditPorts, RepairPorts, Send } from '../../../ports/index.js';
+import type { AuditedTopic, AuditPorts, RepairPorts, Send } from '../../../supervisor/ports/index.js';
 import { appliedRetention, isClassic, objectOf, type PulsarAdmin, plainName } from '../admin/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { boundAt, deletedUpTo, lastPositionOf, readBack } from '../reading/index.js';

@@ -1,7 +1,8 @@
 /** Finds out whether the limits of a topic leave room for the backlog that shared cursor writes cause. */
-import { SHARED_LIMITS } from '../../../core/replication/index.js';
-import { namespaceOf } from '../../../core/selection/index.js';
+
 import { getOrCreate, orUndefined, systemClock } from '../../../platform/index.js';
+import { SHARED_LIMITS } from '../../../supervisor/core/replication/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import {
   isClassic,
   limitsOf,

@@ -1,7 +1,7 @@
 /** Checks whether a cluster, a namespace or a topic can be replicated, without changing anything. */
-import { CLASSIC_REMEDY, MISSING_TOPIC_REMEDY } from '../../../core/health/index.js';
-import { namespaceOf, type TopicSettings } from '../../../core/selection/index.js';
-import type { Finding } from '../../../ports/index.js';
+import { CLASSIC_REMEDY, MISSING_TOPIC_REMEDY } from '../../../supervisor/core/health/index.js';
+import { namespaceOf, type TopicSettings } from '../../../supervisor/core/selection/index.js';
+import type { Finding } from '../../../supervisor/ports/index.js';
 import { isAbsent, isOfOtherCluster, MISREAD_NAME, nameObstacle, resultOf } from '../admin/index.js';
 import { SERVER_ERROR } from '../protocol/index.js';
 import { prepareState } from '../state/index.js';

@@ -1,9 +1,9 @@
 /** The conditions that the state topic and the client of a cluster show. */
 
-import { type Condition, commandFor } from '../../../core/health/index.js';
-import { configuredMove, matches, type Selection } from '../../../core/selection/index.js';
 import { NewerVersionError, show } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
+import { type Condition, commandFor } from '../../../supervisor/core/health/index.js';
+import { configuredMove, matches, type Selection } from '../../../supervisor/core/selection/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import type { StateTopic, UnreadableRecord } from '../state/index.js';
 import { directionOf, type NamedDirection } from '../topic/index.js';

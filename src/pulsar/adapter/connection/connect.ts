@@ -1,7 +1,8 @@
 /** Builds the ports of a replicator between two topics. */
-import { namespaceOf } from '../../../core/selection/index.js';
+
 import { systemClock, timeOfDay } from '../../../platform/index.js';
-import type { DirectionConnection, LayoutReader, Notify } from '../../../ports/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { DirectionConnection, LayoutReader, Notify } from '../../../supervisor/ports/index.js';
 import { isClassic, plainName } from '../admin/index.js';
 import { pulsarRemote } from '../remote/index.js';
 import { countedExpiry, discardRulesOf, pulsarSource } from '../source/index.js';

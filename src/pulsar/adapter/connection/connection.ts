@@ -1,8 +1,8 @@
 /** The connections to a cluster: to its brokers, its admin REST API and its state topic. */
 
 import { systemClock } from '../../../platform/index.js';
-import type { TopicAdmin } from '../../../ports/index.js';
-import type { PortWithJob } from '../../../runtime/supervisor/index.js';
+import type { TopicAdmin } from '../../../supervisor/ports/index.js';
+import type { PortWithJob } from '../../../supervisor/runtime/supervisor/index.js';
 import { classicJob } from '../../classic/index.js';
 import type { ClassicTopics, FollowedTopic } from '../../classic/ports/index.js';
 import { PulsarAdmin, pulsarTopicAdmin, RequestPace, TerminatedWatch } from '../admin/index.js';

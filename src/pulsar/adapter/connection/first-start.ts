@@ -2,9 +2,10 @@
  * Pulsar's `migrate` turns the partitions of a classic topic into legacy segments. Pulsar's replicator may have copied their messages,
  * and nothing shows that once the destination has deleted the copies. So only the operator can say where such a direction begins.
  */
-import { placeText } from '../../../core/health/index.js';
+
 import { isLegacy, type Layout } from '../../../modules/layout/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { placeText } from '../../../supervisor/core/health/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { type PulsarAdmin, partitionIn, resultOf } from '../admin/index.js';
 import { storeOf, subscriptionsOf } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';

@@ -2,7 +2,7 @@
 import { FIRST_POSITION } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { randomId } from '../../../platform/index.js';
-import type { Finding } from '../../../ports/index.js';
+import type { Finding } from '../../../supervisor/ports/index.js';
 import { type AdminResult, objectOf } from '../admin/index.js';
 import { type Refusal, SERVER_ERROR } from '../protocol/index.js';
 import type { PulsarConnection } from './connection.js';

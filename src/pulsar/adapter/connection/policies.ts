@@ -1,5 +1,5 @@
 /** Reads the settings that come from Pulsar's namespace policies: the replication clusters and the message TTL. */
-import type { DeletingLimit } from '../../../core/replication/index.js';
+import type { DeletingLimit } from '../../../supervisor/core/replication/index.js';
 import {
   entriesOn,
   isPattern,
@@ -7,8 +7,8 @@ import {
   type NamespacePolicies,
   namespaceOf,
   type Selection,
-} from '../../../core/selection/index.js';
-import type { Finding, PoliciesRead } from '../../../ports/index.js';
+} from '../../../supervisor/core/selection/index.js';
+import type { Finding, PoliciesRead } from '../../../supervisor/ports/index.js';
 import {
   type AdminFailure,
   type HidingRules,

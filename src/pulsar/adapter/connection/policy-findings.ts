@@ -1,5 +1,5 @@
 /** Decides what the policies of a namespace mean for replication. docs/operating/limits.md has the same rules as a table. */
-import type { Finding } from '../../../ports/index.js';
+import type { Finding } from '../../../supervisor/ports/index.js';
 import { type BacklogQuota, EVICTION, type HidingRules, type NamespaceRules } from '../admin/index.js';
 
 /** The part that a cluster has in the replication of one topic. */

@@ -3,7 +3,7 @@
  * the one that owns a segment or controls a topic.
  */
 import { FIRST_POSITION } from '../../../modules/entry/index.js';
-import type { Finding } from '../../../ports/index.js';
+import type { Finding } from '../../../supervisor/ports/index.js';
 import type { AdminResult } from '../admin/index.js';
 import type { Refusal } from '../protocol/index.js';
 import type { PulsarConnection } from './connection.js';

@@ -1,7 +1,8 @@
 /** Gives all comparisons of a process one pace for each partition or segment, so that together they keep to their share. */
-import { isLimited, ReadPace, shareOf } from '../../../core/comparison/index.js';
+
 import { isLegacy, type Segment } from '../../../modules/layout/index.js';
 import { getOrCreate } from '../../../platform/index.js';
+import { isLimited, ReadPace, shareOf } from '../../../supervisor/core/comparison/index.js';
 import { dispatchRateOf, type PulsarAdmin, persistentPath, plainName, TimedCache, trafficIn } from '../admin/index.js';
 import { segmentTopic } from '../topic/index.js';
 

@@ -3,9 +3,9 @@
  * permissions of its topic first, and then changes nothing.
  */
 
-import type { Direction } from '../../../core/selection/index.js';
 import { FIRST_POSITION } from '../../../modules/entry/index.js';
-import type { Finding } from '../../../ports/index.js';
+import type { Direction } from '../../../supervisor/core/selection/index.js';
+import type { Finding } from '../../../supervisor/ports/index.js';
 import { type Refusal, SERVER_ERROR } from '../protocol/index.js';
 import { subscriptionsOf } from '../topic/index.js';
 import type { PulsarConnection } from './connection.js';

@@ -1,9 +1,9 @@
 /** Finds where the recent entries of a partition or a segment begin, without reading the older ones. */
 import { z } from 'zod';
-import { ReadPace } from '../../../core/comparison/index.js';
 import { hasReached, LAST_ID, positionBefore, type SourcePosition } from '../../../modules/entry/index.js';
 import { within } from '../../../platform/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
+import { ReadPace } from '../../../supervisor/core/comparison/index.js';
+import type { StoredEntry } from '../../../supervisor/ports/index.js';
 import { type PulsarAdmin, persistentPath, reader, resultOf } from '../admin/index.js';
 import { deletedUpTo, entryAt, lastEntryOf, lastOfLedger, readBack } from '../reading/index.js';
 

@@ -1,7 +1,7 @@
 /** Watches a classic topic. Brokers do not announce new partitions or a deletion, so the topic is polled. */
 import type { Layout } from '../../../modules/layout/index.js';
 import { orAborted, sharedAbortController, sleepOrAbort, systemClock } from '../../../platform/index.js';
-import type { LayoutReader } from '../../../ports/index.js';
+import type { LayoutReader } from '../../../supervisor/ports/index.js';
 import { PollTurns, type PulsarAdmin } from '../admin/index.js';
 
 /** Pulsar's own clients look for new partitions once a minute. */

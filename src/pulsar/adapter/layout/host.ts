@@ -4,8 +4,8 @@
  */
 
 import { RETRY, retry } from '../../../platform/index.js';
-import type { LayoutReader, OperationResult, PlanningSegmentHost } from '../../../ports/index.js';
 import type { Operation } from '../../../replication/layout-changes/index.js';
+import type { LayoutReader, OperationResult, PlanningSegmentHost } from '../../../supervisor/ports/index.js';
 import type { AdminResult, PulsarAdmin } from '../admin/index.js';
 import type { PulsarLayouts } from './layouts.js';
 

@@ -3,7 +3,6 @@
  * change. A broken watch is reopened after a backoff.
  */
 
-import { layoutVerdict } from '../../../core/replication/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { formatLayout, isLegacy, type Layout, parseLayout, type Segment } from '../../../modules/layout/index.js';
 import {
@@ -16,7 +15,8 @@ import {
   sharedAbortController,
   systemClock,
 } from '../../../platform/index.js';
-import type { Clock, LayoutReader } from '../../../ports/index.js';
+import { layoutVerdict } from '../../../supervisor/core/replication/index.js';
+import type { Clock, LayoutReader } from '../../../supervisor/ports/index.js';
 import {
   type Closed,
   type LayoutUpdate,

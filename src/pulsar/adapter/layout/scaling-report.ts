@@ -1,7 +1,7 @@
 /** Reads the policy and the loads of automatic scaling from the statistics of a scalable topic. */
 
-import type { ScalingReport } from '../../../ports/private/index.js';
 import { DEFAULT_THRESHOLDS, type ThresholdSettings } from '../../../replication/convergence/index.js';
+import type { ScalingReport } from '../../../supervisor/ports/private/index.js';
 import { limitOf, objectOf, type Values, valuesOf } from '../admin/index.js';
 
 export interface ScalingStatistics extends Omit<ScalingReport, 'settings'> {

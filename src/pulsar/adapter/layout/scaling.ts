@@ -3,10 +3,10 @@
  * topic had before. A merge threshold of 0 always counts as set by isthmus, because earlier releases kept no record.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { namespaceOf } from '../../../core/selection/index.js';
 import { checkVersion } from '../../../modules/errors.js';
-import type { TopicAdmin } from '../../../ports/index.js';
-import type { BrokerScaling, ScalingLimits, ScalingReport } from '../../../ports/private/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { TopicAdmin } from '../../../supervisor/ports/index.js';
+import type { BrokerScaling, ScalingLimits, ScalingReport } from '../../../supervisor/ports/private/index.js';
 import {
   type AutoScalePolicy,
   objectOf,

@@ -1,6 +1,6 @@
 /** Finds the policies of the two topics that can stop a move, or make consumers miss or repeat messages after it. */
-import { namespaceOf } from '../../../core/selection/index.js';
-import type { Finding } from '../../../ports/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { Finding } from '../../../supervisor/ports/index.js';
 import { appliedPolicies, type NamespaceRules, policyNamed, rulesOf } from '../admin/index.js';
 import { policyFindings } from '../connection/index.js';
 import { type Attributes, type Facts, idleSeconds, levelsOf } from './inventory/index.js';

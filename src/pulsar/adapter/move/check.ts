@@ -1,13 +1,15 @@
 /** Checks the moves of the settings as the running processes do, and says what each will carry and leave behind. */
 
-import { placed } from '../../../core/health/index.js';
+import { messageOf } from '../../../modules/errors.js';
+import { ConcurrencyLimit, getOrCreate, sharedAbortController } from '../../../platform/index.js';
+import { placed } from '../../../supervisor/core/health/index.js';
 import {
   acceptText,
   describeItem,
   type InventoryItem,
   planClients,
   stopsCutover,
-} from '../../../core/inventory/index.js';
+} from '../../../supervisor/core/inventory/index.js';
 import {
   isPattern,
   type Move,
@@ -19,11 +21,9 @@ import {
   REPLICATED_SOURCE,
   type Selection,
   settingsFor,
-} from '../../../core/selection/index.js';
-import { messageOf } from '../../../modules/errors.js';
-import { ConcurrencyLimit, getOrCreate, sharedAbortController } from '../../../platform/index.js';
-import type { Finding, PlacedFinding, PlannedMove } from '../../../ports/index.js';
-import type { PatternCount } from '../../../ports/private/index.js';
+} from '../../../supervisor/core/selection/index.js';
+import type { Finding, PlacedFinding, PlannedMove } from '../../../supervisor/ports/index.js';
+import type { PatternCount } from '../../../supervisor/ports/private/index.js';
 import { plainName } from '../admin/index.js';
 import { BrokerVersion } from '../classic/index.js';
 import { namesMissingRight, type PulsarConnection } from '../connection/index.js';

@@ -1,5 +1,6 @@
 /** Reads the facts from which the core works out what the running clients of a move will do. Changes nothing. */
 
+import { IsthmusError } from '../../../modules/errors.js';
 import {
   type ClientFacts,
   type ConnectedClient,
@@ -7,8 +8,7 @@ import {
   isApplicationSubscription,
   type Ledgers,
   planClients,
-} from '../../../core/inventory/index.js';
-import { IsthmusError } from '../../../modules/errors.js';
+} from '../../../supervisor/core/inventory/index.js';
 import { objectOf, type PulsarAdmin, persistentPath, type Values, valuesOf } from '../admin/index.js';
 import { CLIENT_VERSION } from '../protocol/index.js';
 import { required } from '../topic/index.js';

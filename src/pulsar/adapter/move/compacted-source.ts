@@ -3,7 +3,7 @@
  * then all entries that the log still has. The replicator copies both alike, so a restart neither loses nor repeats an entry.
  */
 import { isAfter, isSameEntry, later, type SourcePosition } from '../../../modules/entry/index.js';
-import type { CursorRecord, CursorStore, EntrySource } from '../../../ports/index.js';
+import type { CursorRecord, CursorStore, EntrySource } from '../../../supervisor/ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { CompactedReader } from '../reading/index.js';
 

@@ -1,7 +1,7 @@
 /** Carries the compacted view of a classic source: the last message of each key, also where the log has deleted it. */
 import { formatSourcePosition, parseSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
 import { IsthmusError, isRecord } from '../../../modules/errors.js';
-import type { DirectionConnection } from '../../../ports/index.js';
+import type { DirectionConnection } from '../../../supervisor/ports/index.js';
 import { COMPACTION, isClassic } from '../admin/index.js';
 import type { AuditedCluster } from '../connection/index.js';
 import { deletedUpTo } from '../reading/index.js';

@@ -1,11 +1,11 @@
 /** The ports with which a move is compared and cut over. They work from any process that reaches both clusters. */
 
-import { isFault } from '../../../core/health/index.js';
-import type { Move, Moves, Selection } from '../../../core/selection/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { PARTITION_HASHES } from '../../../modules/ring/index.js';
 import { allEnded, detached, pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
-import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../ports/index.js';
+import { isFault } from '../../../supervisor/core/health/index.js';
+import type { Move, Moves, Selection } from '../../../supervisor/core/selection/index.js';
+import type { AuditPorts, CutoverPorts, CutoverRecord, RepairPorts } from '../../../supervisor/ports/index.js';
 import { type AdminResult, isClassic, type PulsarAdmin } from '../admin/index.js';
 import { type AuditedCluster, auditedTopic, repairPorts } from '../connection/index.js';
 import { ClassicPositions, pulsarSubscriptions, ScalablePositions } from '../subscriptions/index.js';

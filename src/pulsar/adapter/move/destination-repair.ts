@@ -1,6 +1,6 @@
 /** Replaces the segments of a move's destination that accept no messages. For a replicated topic, the layout leader does that. */
 import { sleepOrAbort, systemClock } from '../../../platform/index.js';
-import type { MoveContext } from '../../../ports/index.js';
+import type { MoveContext } from '../../../supervisor/ports/index.js';
 import { isClassic, replaceTerminated } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 

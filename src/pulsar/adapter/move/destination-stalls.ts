@@ -2,12 +2,13 @@
  * A replicator of the destination that does not drain fills the backlog quota there, and then blocks the producers that have moved. It
  * has nothing to send before the cut-over, and can fail on any later message, so a move watches it while it is configured.
  */
-import { type Condition, PROBLEM_KINDS, placeText } from '../../../core/health/index.js';
-import { isAccepted } from '../../../core/inventory/index.js';
-import type { Move } from '../../../core/selection/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
 import { sleepOrAbort, systemClock } from '../../../platform/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import { type Condition, PROBLEM_KINDS, placeText } from '../../../supervisor/core/health/index.js';
+import { isAccepted } from '../../../supervisor/core/inventory/index.js';
+import type { Move } from '../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import { PollTurns, TimedCache } from '../admin/index.js';
 import { ReplicatorDrain } from '../classic/index.js';
 import type { AuditedCluster } from '../connection/index.js';

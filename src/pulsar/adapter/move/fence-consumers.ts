@@ -2,8 +2,9 @@
  * Keeps consumers away from a source after its cut-over, because they would get messages that the destination delivers too. The
  * lock is an exclusive consumer on each subscription and segment. It asks for no message, so the subscription does not change.
  */
-import { isApplicationSubscription } from '../../../core/inventory/index.js';
+
 import { systemClock } from '../../../platform/index.js';
+import { isApplicationSubscription } from '../../../supervisor/core/inventory/index.js';
 import type { PulsarAdmin, TopicSubscription } from '../admin/index.js';
 import { durableOnly, isClassic, objectOf, persistentPath, valuesOf } from '../admin/index.js';
 import type { Consumer } from '../protocol/index.js';

@@ -4,11 +4,11 @@
  * tell a producer that another one has displaced it, so the statistics are checked as long as the fence is needed.
  */
 
-import type { Condition } from '../../../core/health/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { Notifier, sharedAbortController, systemClock } from '../../../platform/index.js';
-import type { CutoverStage, MoveContext } from '../../../ports/index.js';
-import type { GroupRecord } from '../../../ports/private/index.js';
+import type { Condition } from '../../../supervisor/core/health/index.js';
+import type { CutoverStage, MoveContext } from '../../../supervisor/ports/index.js';
+import type { GroupRecord } from '../../../supervisor/ports/private/index.js';
 import type { OpenTopic } from '../connection/index.js';
 import type { NamedDirection } from '../topic/index.js';
 import { SegmentTopics } from '../topic/index.js';

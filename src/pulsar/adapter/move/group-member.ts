@@ -1,7 +1,7 @@
 /** The members of a group that is cut over. */
 
-import { isRetryTopic, type Move, type Moves, namespaceOf } from '../../../core/selection/index.js';
-import type { GroupMember } from '../../../ports/private/index.js';
+import { isRetryTopic, type Move, type Moves, namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { GroupMember } from '../../../supervisor/ports/private/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { directionNames, required } from '../topic/index.js';
 import { begunOf, checkedBegun, cutoverPorts, type MoveEnds } from './cutover.js';

@@ -4,7 +4,7 @@
  * later message, so the running move looks again after each change of the layout.
  */
 import { Notifier, RETRY, retry } from '../../../platform/index.js';
-import type { LayoutReader } from '../../../ports/index.js';
+import type { LayoutReader } from '../../../supervisor/ports/index.js';
 import type { TopicRequests } from '../topic/index.js';
 import type { MoveRecords } from './record.js';
 

@@ -1,8 +1,8 @@
 /** Decides whether a move can begin or go on. Changes nothing, so `check` and the running processes come to the same result. */
 
-import { type Move, namespaceOf } from '../../../core/selection/index.js';
 import { needsHash } from '../../../modules/fit-checks/internal.js';
-import type { Finding } from '../../../ports/index.js';
+import { type Move, namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { Finding } from '../../../supervisor/ports/index.js';
 import { isClassic, isHidden, MISREAD_NAME, nameObstacle } from '../admin/index.js';
 import { checkDistinct, type PulsarConnection } from '../connection/index.js';
 import { directionNames, required } from '../topic/index.js';

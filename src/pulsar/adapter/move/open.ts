@@ -1,6 +1,6 @@
 /** Opens a move in a running process. At the first time, it creates the destination and the subscriptions. */
-import type { Move } from '../../../core/selection/index.js';
-import type { Finding, MoveContext, OpenedMove, SupervisedTopic } from '../../../ports/index.js';
+import type { Move } from '../../../supervisor/core/selection/index.js';
+import type { Finding, MoveContext, OpenedMove, SupervisedTopic } from '../../../supervisor/ports/index.js';
 import { isClassic, type PulsarAdmin } from '../admin/index.js';
 import type { PulsarConnection } from '../connection/index.js';
 import { backlogsOf, connectTopics, type OpenTopic } from '../connection/index.js';

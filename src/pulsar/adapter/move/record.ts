@@ -18,9 +18,9 @@ import {
   record,
   text,
   versioned,
-} from '../../../core/forms/index.js';
-import type { CutoverRecord } from '../../../ports/index.js';
-import type { GroupRecord } from '../../../ports/private/index.js';
+} from '../../../supervisor/core/forms/index.js';
+import type { CutoverRecord } from '../../../supervisor/ports/index.js';
+import type { GroupRecord } from '../../../supervisor/ports/private/index.js';
 import type { StateTopic, StoreName } from '../state/index.js';
 import { type FoundTopic, partitionsOf } from './topics.js';
 

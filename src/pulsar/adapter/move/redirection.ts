@@ -4,8 +4,9 @@
  * times out, a Java consumer clears its receiver queue, and the destination does not deliver those messages again. The mark
  * applies to every client, so it cannot send producers on and keep consumers out.
  */
-import { namespaceOf } from '../../../core/selection/index.js';
+
 import { allEnded } from '../../../platform/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { directionNames, required } from '../topic/index.js';
 import type { MoveEnds } from './cutover.js';

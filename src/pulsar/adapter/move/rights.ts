@@ -1,5 +1,5 @@
 /** Takes the right to produce from the roles that have it on a source itself. Unlike a producer, that fence outlasts an unload. */
-import { namespaceOf } from '../../../core/selection/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
 import { plainName, valuesOf } from '../admin/index.js';
 import { required } from '../topic/index.js';

@@ -1,6 +1,6 @@
 /** Finds the clients of applications on both ends of a move, and disconnects those of the source. */
-import { type ConnectedClient, describeClient } from '../../../core/inventory/index.js';
-import type { ClientCounts, ClusterEnd, RunningClients } from '../../../ports/private/index.js';
+import { type ConnectedClient, describeClient } from '../../../supervisor/core/inventory/index.js';
+import type { ClientCounts, ClusterEnd, RunningClients } from '../../../supervisor/ports/private/index.js';
 import { persistentPath } from '../admin/index.js';
 import { required } from '../topic/index.js';
 import { connectedClients, planOfClients } from './client-facts.js';

@@ -1,7 +1,7 @@
 /** Finds the reasons why a move would harm its source, or could never be cut over. Changes nothing. */
 import { parseEntry } from '../../../modules/entry/index.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
-import type { Finding } from '../../../ports/index.js';
+import type { Finding } from '../../../supervisor/ports/index.js';
 import { isClassic, limitOf, readQuota, resultOf } from '../admin/index.js';
 import { BrokerVersion } from '../classic/index.js';
 import type { AuditedCluster } from '../connection/index.js';

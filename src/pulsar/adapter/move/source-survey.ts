@@ -1,9 +1,9 @@
 /** Reads the oldest entries of a classic source, to find what would make its copy incomplete or out of order. */
 
-import type { SourceFlaw } from '../../../core/selection/index.js';
 import { type Entry, parseEntry } from '../../../modules/entry/index.js';
 import { HashSurvey } from '../../../modules/fit-checks/internal.js';
 import { defaultCodecs } from '../../../platform/index.js';
+import type { SourceFlaw } from '../../../supervisor/core/selection/index.js';
 import type { AuditedCluster } from '../connection/index.js';
 import { required } from '../topic/index.js';
 import { type FoundTopic, firstPages } from './topics.js';

@@ -1,9 +1,9 @@
 /** Finds, describes and samples the topics of a move, which can be classic or scalable. */
 
-import { namespaceOf } from '../../../core/selection/index.js';
 import { partitionCountOf } from '../../../modules/fit-checks/internal.js';
 import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { StoredEntry } from '../../../supervisor/ports/index.js';
 import {
   isClassic,
   nameObstacle,

@@ -1,7 +1,7 @@
 /** The problem of a cut-over that keeps applications waiting. */
-import type { Condition } from '../../../core/health/index.js';
-import type { CutoverStage } from '../../../ports/index.js';
-import type { GroupRecord } from '../../../ports/private/index.js';
+import type { Condition } from '../../../supervisor/core/health/index.js';
+import type { CutoverStage } from '../../../supervisor/ports/index.js';
+import type { GroupRecord } from '../../../supervisor/ports/private/index.js';
 
 /** `failure` says why the fence cannot be held. */
 export function* unfinishedCutover(

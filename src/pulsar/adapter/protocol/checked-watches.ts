@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ConcurrencyLimit, Timer } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { StreamKind } from './stream.js';
 import { type Closed, SERVER_ERROR, type StreamEvents, type StreamResult } from './types.js';
 

@@ -2,7 +2,7 @@
 
 import { messageOf } from '../../../modules/errors.js';
 import { systemClock, withoutLogin, withoutSecrets } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { TokenProvider } from './types.js';
 
 /** The options of `oauth2Token`. */

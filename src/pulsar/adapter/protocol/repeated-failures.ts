@@ -4,7 +4,7 @@
  *
  * A refusal to open a consumer or producer is an answer, and does not count: its caller reports the broker's own reason.
  */
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { StuckTopic } from './types.js';
 
 /** The numbers of failures in a row after which the consumer or producer is replaced, and after which its connection is. */

@@ -1,7 +1,7 @@
 /** Checks the options of a client and fills in the defaults. */
 import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
 import { systemClock, withoutLogin } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import { RepeatedFailures } from './repeated-failures.js';
 import { checkServiceUrls, parseServiceUrl, type ServiceUrl } from './service-url.js';
 import type { PulsarClientOptions, TokenProvider } from './types.js';

@@ -5,10 +5,10 @@
  * callbacks must not throw.
  */
 
-import type { MemoryBudget } from '../../../core/replication/index.js';
 import type { EntryBuffers } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { MemoryBudget } from '../../../supervisor/core/replication/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 
 /** Error codes of the broker that callers may need to distinguish. */
 export const SERVER_ERROR = {

@@ -1,7 +1,7 @@
 /** The Pulsar reader of a feed, with the entries that it has received ahead. It gives flow permits, and keeps to the memory budget. */
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import { after as afterMs } from '../../../platform/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
+import type { StoredEntry } from '../../../supervisor/ports/index.js';
 import { type Closed, type Consumer, type PulsarClient, type ReceivedEntry, reasonOf } from '../protocol/index.js';
 import type { FeedOptions } from './feed-types.js';
 import { PacedFlow } from './paced-flow.js';

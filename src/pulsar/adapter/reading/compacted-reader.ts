@@ -1,10 +1,10 @@
 /** Reads the compacted view of a partition. Its entries keep the positions that they had in the log. */
 
-import type { MemoryBudget } from '../../../core/replication/index.js';
-import { firstEntries } from '../../../core/replication/index.js';
 import { isAfter, type SourcePosition, withoutCompactedOut } from '../../../modules/entry/index.js';
 import { defaultCodecs, Notifier, onNextTurn, systemClock } from '../../../platform/index.js';
-import type { ReadLimits, StoredEntry } from '../../../ports/index.js';
+import type { MemoryBudget } from '../../../supervisor/core/replication/index.js';
+import { firstEntries } from '../../../supervisor/core/replication/index.js';
+import type { ReadLimits, StoredEntry } from '../../../supervisor/ports/index.js';
 import { type Consumer, type PulsarClient, reasonOf } from '../protocol/index.js';
 import type { PacedFlow } from './paced-flow.js';
 import { entryAt, readerStart } from './positions.js';

@@ -1,9 +1,9 @@
 /** Asks a broker whether a topic still has an entry that it had before, with readers that change nothing. */
 
-import { type Evidence, entryChecksum, entryFact, type Fact } from '../../../core/replication/index.js';
 import { isAfter, isSameEntry, positionBefore, type SourcePosition } from '../../../modules/entry/index.js';
 import { within } from '../../../platform/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
+import { type Evidence, entryChecksum, entryFact, type Fact } from '../../../supervisor/core/replication/index.js';
+import type { StoredEntry } from '../../../supervisor/ports/index.js';
 import { Feed } from './feed.js';
 import type { FeedOptions } from './feed-types.js';
 import { entryAt } from './positions.js';

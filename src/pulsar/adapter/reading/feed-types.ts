@@ -1,7 +1,7 @@
-import type { ReadPace } from '../../../core/comparison/index.js';
-import type { SourceGap } from '../../../core/replication/index.js';
 import type { SourcePosition } from '../../../modules/entry/index.js';
-import type { Clock, ReadLimits } from '../../../ports/index.js';
+import type { ReadPace } from '../../../supervisor/core/comparison/index.js';
+import type { SourceGap } from '../../../supervisor/core/replication/index.js';
+import type { Clock, ReadLimits } from '../../../supervisor/ports/index.js';
 import type { EntryPosition, PulsarClient } from '../protocol/index.js';
 
 export interface FeedOptions {

@@ -3,7 +3,6 @@
  * opens another Pulsar reader whenever the present one has failed, is at the wrong position, or may have missed entries.
  */
 
-import { firstEntries, publishTimeOf, type SourceGap } from '../../../core/replication/index.js';
 import { backoffMs } from '../../../modules/backoff.js';
 import { isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import {
@@ -15,7 +14,8 @@ import {
   timeOfDay,
   withSignals,
 } from '../../../platform/index.js';
-import type { EntryRead, StoredEntry } from '../../../ports/index.js';
+import { firstEntries, publishTimeOf, type SourceGap } from '../../../supervisor/core/replication/index.js';
+import type { EntryRead, StoredEntry } from '../../../supervisor/ports/index.js';
 import { type Consumer, type EntryPosition, reasonOf } from '../protocol/index.js';
 import { judgeBoundedRead } from './bounded-read.js';
 import { BufferedReader } from './buffered-reader.js';

@@ -1,7 +1,8 @@
 /** Applies a pace to the flow permits of one reader, and tells it how promptly the broker delivers. */
-import type { ReadPace } from '../../../core/comparison/index.js';
+
 import { countMessages } from '../../../modules/entry/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { ReadPace } from '../../../supervisor/core/comparison/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { Consumer } from '../protocol/index.js';
 
 /** If no entry comes for this long, a question on the same connection shows whether the broker holds it back. */

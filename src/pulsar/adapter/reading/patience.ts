@@ -1,5 +1,5 @@
 /** Decides when a reader has waited too long for something that the broker has stored. */
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 
 const FIRST_MS = 15_000;
 

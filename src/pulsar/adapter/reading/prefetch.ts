@@ -1,6 +1,6 @@
 /** Holds the entries that a reader has received ahead, and decides how many more messages the broker may send. */
 import { countMessages } from '../../../modules/entry/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
+import type { StoredEntry } from '../../../supervisor/ports/index.js';
 import type { ReaderMemory } from './reader-memory.js';
 
 /** Initial number of flow permits, used until the typical message size is known. */

@@ -4,7 +4,7 @@
  */
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import { callHost } from '../../../platform/index.js';
-import type { Clock, RemoteTopic, StoredEntry } from '../../../ports/index.js';
+import type { Clock, RemoteTopic, StoredEntry } from '../../../supervisor/ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { Feed } from './feed.js';
 import type { FeedOptions, Read } from './feed-types.js';

@@ -1,6 +1,6 @@
 /** Acknowledges what a reader has returned. The broker signals the end of a sealed segment only once all entries are acknowledged. */
 import type { SourcePosition } from '../../../modules/entry/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 
 /** Entries are acknowledged after this delay, in milliseconds, so that one acknowledgement covers many of them. */
 const ACK_MS = 50;

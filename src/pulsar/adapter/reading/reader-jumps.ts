@@ -3,7 +3,7 @@
  * If it may be the latter, the reader is replaced, because only the start of a new reader shows the gap.
  */
 import type { SourcePosition } from '../../../modules/entry/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
+import type { StoredEntry } from '../../../supervisor/ports/index.js';
 import type { EntryPosition } from '../protocol/index.js';
 import type { BufferedReader } from './buffered-reader.js';
 import type { GapFinder } from './feed-types.js';

@@ -2,8 +2,8 @@
  * The account of one reader in the memory budget. It turns bytes into flow permits. Permits count messages, but a broker reads one
  * entry for each permit, and delivers all that it has read.
  */
-import { MemoryAccount, type MemoryBudget } from '../../../core/replication/index.js';
-import type { Clock } from '../../../ports/index.js';
+import { MemoryAccount, type MemoryBudget } from '../../../supervisor/core/replication/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 
 /** The objects of a waiting entry take about this many bytes, which is more than a small message does. */
 export const ENTRY_OVERHEAD = 400;

@@ -1,7 +1,7 @@
 /** Reads ranges of one topic again and again. A short range keeps its reader for the next one, because a new reader costs more. */
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import { backgroundTimer, withSignals, withTimeLimit } from '../../../platform/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
+import type { StoredEntry } from '../../../supervisor/ports/index.js';
 import type { ProbePlace } from './evidence.js';
 import { Feed } from './feed.js';
 import { type ReadBackWait, readBack } from './range.js';

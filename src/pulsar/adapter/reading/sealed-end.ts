@@ -6,7 +6,7 @@
 
 import { isAfter } from '../../../modules/entry/index.js';
 import { within } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { Consumer, EntryPosition, PulsarClient } from '../protocol/index.js';
 import { lastPositionOf } from './probes.js';
 import { newReaderName } from './reader-name.js';

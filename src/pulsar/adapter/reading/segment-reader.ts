@@ -3,7 +3,7 @@
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { systemClock } from '../../../platform/index.js';
-import type { SegmentReader, StoredEntry } from '../../../ports/index.js';
+import type { SegmentReader, StoredEntry } from '../../../supervisor/ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { Feed } from './feed.js';
 

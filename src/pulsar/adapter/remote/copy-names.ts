@@ -4,7 +4,7 @@
  * deduplication, a copy has the producer name `NAME@SOURCE`. isthmus recognises a copy by its source position, never by this name.
  */
 import { type EntryBuffers, type EntryMetadata, withProducerName } from '../../../modules/entry/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 
 /** The added bytes come out of the reserve below the broker's size limit, so only the start of a long cluster name is used. */
 const MAX_CLUSTER_LENGTH = 64;

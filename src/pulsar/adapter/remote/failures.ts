@@ -1,5 +1,5 @@
 /** Converts the error codes of brokers to the failures that a `RemoteTopic` returns. */
-import type { OpenResult, SendResult } from '../../../ports/index.js';
+import type { OpenResult, SendResult } from '../../../supervisor/ports/index.js';
 import { isClientLimit, type Refusal, reasonOf, SERVER_ERROR, type SendError } from '../protocol/index.js';
 
 export type OpenFailure = Exclude<OpenResult, { readonly type: 'opened' }>;

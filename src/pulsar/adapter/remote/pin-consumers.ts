@@ -4,7 +4,7 @@
  */
 import { hasReached } from '../../../modules/entry/index.js';
 import { after, getOrCreate } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import { type Consumer, isTaken, type PulsarClient, type Refusal, SERVER_ERROR } from '../protocol/index.js';
 import type { SegmentTopics } from '../topic/index.js';
 

@@ -5,7 +5,7 @@
 import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { allEnded, orUndefined } from '../../../platform/index.js';
-import type { RemotePin } from '../../../ports/index.js';
+import type { RemotePin } from '../../../supervisor/ports/index.js';
 import { type Consumer, type EntryPosition, isTaken, type Refusal, reasonOf } from '../protocol/index.js';
 import { boundAt, deletedUpTo, entryAt, entryUpTo, keeps, lastPositionOf } from '../reading/index.js';
 import { RequestError, type TopicRequests } from '../topic/index.js';

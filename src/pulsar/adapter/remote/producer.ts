@@ -4,10 +4,10 @@
  * sends as failed too. The replicator then reads the segment to find out which entries are stored, and opens a new producer.
  */
 
-import { Fifo } from '../../../core/replication/index.js';
 import { type EntryBuffers, encodeMessage, type SourcePosition } from '../../../modules/entry/index.js';
 import { after } from '../../../platform/index.js';
-import type { Clock, RemoteProducer, Send, SendResult } from '../../../ports/index.js';
+import { Fifo } from '../../../supervisor/core/replication/index.js';
+import type { Clock, RemoteProducer, Send, SendResult } from '../../../supervisor/ports/index.js';
 import { isClassic } from '../admin/index.js';
 import {
   type Closed,

@@ -3,7 +3,7 @@
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { systemClock } from '../../../platform/index.js';
-import type { Send, SendResult, StoredEntry } from '../../../ports/index.js';
+import type { Send, SendResult, StoredEntry } from '../../../supervisor/ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { lastPositionOf, newReaderName, type ReadBackWait, readBack } from '../reading/index.js';
 import { segmentTopic } from '../topic/index.js';

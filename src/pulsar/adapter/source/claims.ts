@@ -4,7 +4,7 @@
  */
 
 import { after, Backoff, callHost, Notifier, RETRY } from '../../../platform/index.js';
-import type { Clock, SegmentClaim } from '../../../ports/index.js';
+import type { Clock, SegmentClaim } from '../../../supervisor/ports/index.js';
 import { isTaken, type Refusal, reasonOf } from '../protocol/index.js';
 import type { Members } from '../state/index.js';
 import { SegmentLock } from './segment-lock.js';

@@ -5,8 +5,8 @@ import {
   type PastLimits,
   UNREADABLE_LIMITS,
   withLimits,
-} from '../../../core/replication/index.js';
-import { namespaceOf } from '../../../core/selection/index.js';
+} from '../../../supervisor/core/replication/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import {
   appliedPolicies,
   backlogQuotasOf,

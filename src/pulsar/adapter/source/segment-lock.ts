@@ -7,7 +7,6 @@
  * the entries that are left, can show the difference.
  */
 
-import { type Evidence, entryChecksum, type Fact, type SourceGap } from '../../../core/replication/index.js';
 import {
   isAfter,
   isSameEntry,
@@ -16,7 +15,8 @@ import {
   positionBefore,
   type SourcePosition,
 } from '../../../modules/entry/index.js';
-import type { EntryRead, StoredEntry } from '../../../ports/index.js';
+import { type Evidence, entryChecksum, type Fact, type SourceGap } from '../../../supervisor/core/replication/index.js';
+import type { EntryRead, StoredEntry } from '../../../supervisor/ports/index.js';
 import { type Consumer, type EntryPosition, type Refusal, reasonOf } from '../protocol/index.js';
 import {
   boundAt,

@@ -3,10 +3,10 @@
  * subscription is registered on the topic.
  */
 
-import type { DiscardRule } from '../../../core/replication/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { timeOfDay } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { DiscardRule } from '../../../supervisor/core/replication/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import { type PulsarClient, reasonOf, SERVER_ERROR } from '../protocol/index.js';
 import type { StateNotes } from '../state/index.js';
 import { type SegmentTopics, startMarkOf, type TopicRequests } from '../topic/index.js';

@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../../../modules/errors.js';
 import { randomId, within } from '../../../platform/index.js';
-import type { Clock, CursorWrite } from '../../../ports/index.js';
+import type { Clock, CursorWrite } from '../../../supervisor/ports/index.js';
 import type { StateLog } from './log.js';
 import { type CallRecord, callKey } from './records.js';
 

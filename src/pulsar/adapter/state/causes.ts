@@ -2,9 +2,9 @@
  * The causes of losses that the brokers of a source may no longer show when a gap is found. They belong to a direction or to a
  * namespace. They are stored as the notes of a store of their own.
  */
-import { integer, optional, record, text, type Versioned, versioned } from '../../../core/forms/index.js';
-import { type DeletingLimit, type PastLimits, withLimits } from '../../../core/replication/index.js';
-import type { CursorWrite } from '../../../ports/index.js';
+import { integer, optional, record, text, type Versioned, versioned } from '../../../supervisor/core/forms/index.js';
+import { type DeletingLimit, type PastLimits, withLimits } from '../../../supervisor/core/replication/index.js';
+import type { CursorWrite } from '../../../supervisor/ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 

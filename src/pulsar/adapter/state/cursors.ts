@@ -11,8 +11,8 @@ import {
   hasCopy,
   isEarlierRecord,
   resetSessionOf,
-} from '../../../core/replication/index.js';
-import type { Clock, CursorRecord, CursorStore, CursorWrite } from '../../../ports/index.js';
+} from '../../../supervisor/core/replication/index.js';
+import type { Clock, CursorRecord, CursorStore, CursorWrite } from '../../../supervisor/ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import { bundleKey, cursorKey, formatBundle } from './records.js';

@@ -1,10 +1,16 @@
 /** The last known figures of the other clusters: one compressed record for each, with all its topics. */
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { record, text, versioned } from '../../../core/forms/index.js';
-import { countFigures, LAST_FIGURES, type LastFigures, NO_FIGURES, worseHalf } from '../../../core/health/index.js';
-import { CLUSTER_ROLES } from '../../../core/subscriptions/index.js';
-import type { CursorWrite } from '../../../ports/index.js';
-import type { FigureStore } from '../../../ports/private/index.js';
+import { record, text, versioned } from '../../../supervisor/core/forms/index.js';
+import {
+  countFigures,
+  LAST_FIGURES,
+  type LastFigures,
+  NO_FIGURES,
+  worseHalf,
+} from '../../../supervisor/core/health/index.js';
+import { CLUSTER_ROLES } from '../../../supervisor/core/subscriptions/index.js';
+import type { CursorWrite } from '../../../supervisor/ports/index.js';
+import type { FigureStore } from '../../../supervisor/ports/private/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import { figuresKey } from './records.js';

@@ -5,10 +5,10 @@
  * later version, affects only the topic and remote in its key.
  */
 
-import { CURSOR_PROGRESS, parseCursor } from '../../../core/replication/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { getOrCreate } from '../../../platform/index.js';
-import type { Clock, CursorWrite } from '../../../ports/index.js';
+import { CURSOR_PROGRESS, parseCursor } from '../../../supervisor/core/replication/index.js';
+import type { Clock, CursorWrite } from '../../../supervisor/ports/index.js';
 import type { StateCalls } from './calls.js';
 import type { LogFollower } from './log.js';
 import {

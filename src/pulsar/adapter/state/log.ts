@@ -10,7 +10,7 @@
 import { encodeMessage, FIRST_POSITION, parseEntry } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { nativeCrc32c, RETRY, randomId, retry, Sequence } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import {
   type Closed,
   type Consumer,

@@ -2,8 +2,8 @@
  * Divides segments among the processes that replicate them. Each process writes heartbeats to the shared state topic, and is
  * considered dead after missing three. The live processes that are nearest to the source share the segments evenly.
  */
-import { distanceOf } from '../../../core/routing/index.js';
-import type { Clock } from '../../../ports/index.js';
+import { distanceOf } from '../../../supervisor/core/routing/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { LiveMember } from './fold.js';
 
 /** The processes that replicate one topic to one remote, and share its segments. */

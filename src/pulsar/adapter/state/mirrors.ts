@@ -1,10 +1,10 @@
 /** The records about the mirrors of a cluster. They are the notes of stores of their own, which other releases need not read. */
 
-import { flag, integer, optional, record, text, versioned } from '../../../core/forms/index.js';
-import type { GivenUp } from '../../../core/health/index.js';
-import type { AuditedEntries, SyncedEntries } from '../../../core/selection/index.js';
 import { getOrCreate, randomId } from '../../../platform/index.js';
-import type { CursorWrite } from '../../../ports/index.js';
+import { flag, integer, optional, record, text, versioned } from '../../../supervisor/core/forms/index.js';
+import type { GivenUp } from '../../../supervisor/core/health/index.js';
+import type { AuditedEntries, SyncedEntries } from '../../../supervisor/core/selection/index.js';
+import type { CursorWrite } from '../../../supervisor/ports/index.js';
 import type { LiveMember, StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import type { Presence } from './presence.js';

@@ -3,18 +3,18 @@
  * found missing. The key of a note has the session of its cursor, so that a late write of an old process replaces no newer one.
  */
 
-import { flag, integer, optional, position, record, versioned } from '../../../core/forms/index.js';
+import { earliest, hasReached, isSameEntry, later } from '../../../modules/entry/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
+import { orUndefined } from '../../../platform/index.js';
+import { flag, integer, optional, position, record, versioned } from '../../../supervisor/core/forms/index.js';
 import {
   type Evidence,
   KEPT_PRUNED,
   noteOf,
   type SourceNote,
   type SourceNotes,
-} from '../../../core/replication/index.js';
-import { earliest, hasReached, isSameEntry, later } from '../../../modules/entry/index.js';
-import type { Layout } from '../../../modules/layout/index.js';
-import { orUndefined } from '../../../platform/index.js';
-import type { CursorWrite } from '../../../ports/index.js';
+} from '../../../supervisor/core/replication/index.js';
+import type { CursorWrite } from '../../../supervisor/ports/index.js';
 import { StateCauses } from './causes.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';

@@ -5,7 +5,6 @@
 
 import { messageOf, show } from '../../../modules/errors.js';
 import { detached } from '../../../platform/index.js';
-import type { ExchangeHandler, PeerChannel } from '../../../ports/index.js';
 import {
   answerRequests,
   type ExchangeResult,
@@ -13,6 +12,7 @@ import {
   readExchangeRequests,
   readExchangeResults,
 } from '../../../replication/convergence/index.js';
+import type { ExchangeHandler, PeerChannel } from '../../../supervisor/ports/index.js';
 import type { StateTopic } from './topic.js';
 
 /**

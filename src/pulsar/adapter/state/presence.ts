@@ -1,6 +1,6 @@
 /** Tells the other processes, by heartbeats in the state topic, that this one is alive and which topics it replicates. */
 import { getOrCreate, sleepOrAbort } from '../../../platform/index.js';
-import type { Clock, CursorWrite, MeetProcesses, ProcessNotice } from '../../../ports/index.js';
+import type { Clock, CursorWrite, MeetProcesses, ProcessNotice } from '../../../supervisor/ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import { Group, isSilent, type PausableMembers, type ProcessPlacement } from './members.js';

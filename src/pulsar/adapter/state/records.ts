@@ -4,6 +4,8 @@
  * successor.
  */
 
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
 import {
   bySegment,
   flag,
@@ -20,11 +22,9 @@ import {
   tuple,
   type Versioned,
   versioned,
-} from '../../../core/forms/index.js';
-import { formatCursor, parseCursor } from '../../../core/replication/index.js';
-import type { SourcePosition } from '../../../modules/entry/index.js';
-import { IsthmusError, show } from '../../../modules/errors.js';
-import type { CursorRecord } from '../../../ports/index.js';
+} from '../../../supervisor/core/forms/index.js';
+import { formatCursor, parseCursor } from '../../../supervisor/core/replication/index.js';
+import type { CursorRecord } from '../../../supervisor/ports/index.js';
 
 /** The format version of all records except cursors, which have their own. Readers ignore members that they do not know. */
 const VERSION = 1;

@@ -1,5 +1,5 @@
 /** The records of the replicators that a cluster has had. They are the notes of a store of their own, which other releases need not read. */
-import type { CursorWrite } from '../../../ports/index.js';
+import type { CursorWrite } from '../../../supervisor/ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import { noteKey } from './records.js';

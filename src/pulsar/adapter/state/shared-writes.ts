@@ -1,7 +1,8 @@
 /** Collects the updates of cursors and notes that are due at one moment, and writes them as one shared record. */
-import { SHARED_QUIET_MS } from '../../../core/replication/index.js';
+
 import { after, randomId } from '../../../platform/index.js';
-import type { Clock, CursorWrite } from '../../../ports/index.js';
+import { SHARED_QUIET_MS } from '../../../supervisor/core/replication/index.js';
+import type { Clock, CursorWrite } from '../../../supervisor/ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
 import { formatShared, sharedKey } from './records.js';

@@ -1,8 +1,8 @@
 /** The current records of one topic and remote in a state topic. */
 
-import { type CursorProgress, formatCursor } from '../../../core/replication/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
-import type { CursorRecord, CursorWrite } from '../../../ports/index.js';
+import { type CursorProgress, formatCursor } from '../../../supervisor/core/replication/index.js';
+import type { CursorRecord, CursorWrite } from '../../../supervisor/ports/index.js';
 import { type Bundle, cursorKey, type SubscriptionRecord } from './records.js';
 
 /** A record that updates the cursors of several segments atomically. It is deleted once each cursor has its own record. */

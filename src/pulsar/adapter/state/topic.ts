@@ -14,7 +14,7 @@ import type {
   CursorWrite,
   MeetProcesses,
   ProcessNotice,
-} from '../../../ports/index.js';
+} from '../../../supervisor/ports/index.js';
 import type { PulsarClient } from '../protocol/index.js';
 import { type Answerer, StateCalls } from './calls.js';
 import { StateCauses } from './causes.js';

@@ -1,6 +1,6 @@
 /** Sends acknowledgements through an exclusive consumer, so that the broker stores them. */
 import { sharedAbortController, systemClock } from '../../../platform/index.js';
-import type { Acknowledgement } from '../../../ports/index.js';
+import type { Acknowledgement } from '../../../supervisor/ports/index.js';
 import { type AckPosition, type AckType, type Consumer, reasonOf } from '../protocol/index.js';
 
 /** Maximum number of positions in one acknowledgement command. */

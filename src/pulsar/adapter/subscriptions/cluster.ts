@@ -1,9 +1,9 @@
 /** A scalable topic on one Pulsar cluster, as the port that moves consumers. */
 
-import { parseStandbyPosition } from '../../../core/subscriptions/index.js';
 import { hasReached } from '../../../modules/entry/index.js';
 import { systemClock } from '../../../platform/index.js';
-import type { FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../ports/index.js';
+import { parseStandbyPosition } from '../../../supervisor/core/subscriptions/index.js';
+import type { FailoverRecord, FailoverStore, SubscriptionCluster } from '../../../supervisor/ports/index.js';
 import { storedRanges } from '../admin/index.js';
 import { entryIn, firstEntry, lastPositionOf, openReader } from '../reading/index.js';
 import type { StateTopic, StoreName, SubscriptionRecord } from '../state/index.js';

@@ -1,8 +1,8 @@
 /** Reads the ledgers and the acknowledgements of a partition from its internal statistics. */
 
-import { type PartitionCursors, type PositionRanges, unionOf } from '../../../core/subscriptions/index.js';
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import { checkInteger, show } from '../../../modules/errors.js';
+import { type PartitionCursors, type PositionRanges, unionOf } from '../../../supervisor/core/subscriptions/index.js';
 import { objectOf } from '../admin/index.js';
 import type { EntryPosition } from '../protocol/index.js';
 import { boundAt } from '../reading/index.js';

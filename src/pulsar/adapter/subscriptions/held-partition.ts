@@ -1,9 +1,9 @@
 /** An exclusive consumer on one partition of an application's subscription. Its backlog can be read once. */
 
-import { BATCH_DISTANCE } from '../../../core/subscriptions/index.js';
 import { countMessages, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import { Notifier, systemClock } from '../../../platform/index.js';
-import type { Acknowledgement, DeliveredEntry } from '../../../ports/index.js';
+import { BATCH_DISTANCE } from '../../../supervisor/core/subscriptions/index.js';
+import type { Acknowledgement, DeliveredEntry } from '../../../supervisor/ports/index.js';
 import {
   type Consumer,
   type ConsumerEvents,

@@ -5,7 +5,12 @@
 import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import { IsthmusError, messageOf } from '../../../modules/errors.js';
 import { detached, withSignals } from '../../../platform/index.js';
-import type { Acknowledgement, BacklogReadOptions, DeliveredEntry, LockedSubscription } from '../../../ports/index.js';
+import type {
+  Acknowledgement,
+  BacklogReadOptions,
+  DeliveredEntry,
+  LockedSubscription,
+} from '../../../supervisor/ports/index.js';
 import { boundAt, entryAt, lastPositionOf, openReader, SILENCE_MS } from '../reading/index.js';
 import { required, topicRequests } from '../topic/index.js';
 import { NEVER } from './acknowledge.js';

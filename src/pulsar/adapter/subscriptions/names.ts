@@ -1,6 +1,7 @@
 /** Lists the subscriptions of applications on a scalable topic. While a follower reads the statistics, that needs no request. */
-import { isSelectable } from '../../../core/selection/index.js';
+
 import { systemClock } from '../../../platform/index.js';
+import { isSelectable } from '../../../supervisor/core/selection/index.js';
 import { durableOnly, objectOf, type PulsarAdmin, type TopicSubscription } from '../admin/index.js';
 import { required } from '../topic/index.js';
 

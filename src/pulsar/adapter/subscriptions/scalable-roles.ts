@@ -2,9 +2,10 @@
  * The roles of a scalable topic's subscriptions. The statistics of a segment have no counters of deliveries or expiries. They show
  * only when each connected consumer last acknowledged, and the type of the last consumer since the segment was loaded.
  */
-import { namespaceOf } from '../../../core/selection/index.js';
+
 import { allEnded, orUndefined } from '../../../platform/index.js';
-import type { SubscriptionRoles } from '../../../ports/private/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
+import type { SubscriptionRoles } from '../../../supervisor/ports/private/index.js';
 import { EVICTION, plainName } from '../admin/index.js';
 import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';

@@ -1,8 +1,8 @@
 /** The requests to the admin REST that a source or a destination needs for its topic. */
 
-import { namespaceOf } from '../../../core/selection/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { allEnded, backgroundTimer, RETRY, retry } from '../../../platform/index.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import {
   type AdminFailure,
   type AdminResult,

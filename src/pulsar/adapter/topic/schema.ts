@@ -1,7 +1,7 @@
 /** Translates schema versions between two clusters, because each cluster numbers the versions of a topic itself. */
 import { messageOf } from '../../../modules/errors.js';
 import { getOrCreate } from '../../../platform/index.js';
-import type { SchemaTranslation, SchemaTranslator } from '../../../ports/index.js';
+import type { SchemaTranslation, SchemaTranslator } from '../../../supervisor/ports/index.js';
 import { type PulsarClient, type Refusal, reasonOf, SERVER_ERROR, type TopicSchema } from '../protocol/index.js';
 
 /** The cluster and the topic from which `schemaTranslator` reads schemas. */

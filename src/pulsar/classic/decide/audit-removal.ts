@@ -2,8 +2,8 @@
  * Decides whether the subscriptions and the record of an audit may go, when the configuration no longer asks for that audit. The
  * configuration can have a typo, or belong to another installation, and the subscriptions can keep the only copies of messages.
  */
-import type { ExpectedDirection } from '../../../core/comparison/index.js';
-import type { Fact } from '../../../core/subscriptions/index.js';
+import type { ExpectedDirection } from '../../../supervisor/core/comparison/index.js';
+import type { Fact } from '../../../supervisor/core/subscriptions/index.js';
 
 /** `wait`: a cluster has not answered, so the direction stays as it is. */
 export function auditStep(isAudited: boolean, { type }: ExpectedDirection): 'run' | 'wait' | 'end' {

@@ -1,5 +1,5 @@
 /** Says what has dropped the backlog of the audit on a source. A broker keeps no record of that, so this goes by its present limits. */
-import type { Fact } from '../../../core/subscriptions/index.js';
+import type { Fact } from '../../../supervisor/core/subscriptions/index.js';
 
 export interface DropSigns {
   /** True if this process has lately cleared a backlog of the audit on that cluster. */

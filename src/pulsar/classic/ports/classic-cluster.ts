@@ -1,5 +1,5 @@
-import type { GivenUp } from '../../../core/health/index.js';
-import type { AuditedEntries, SyncedEntries } from '../../../core/selection/index.js';
+import type { GivenUp } from '../../../supervisor/core/health/index.js';
+import type { AuditedEntries, SyncedEntries } from '../../../supervisor/core/selection/index.js';
 import type { ClassicTopics } from './classic-topics.js';
 import type { FollowedTopic } from './followed-topic.js';
 

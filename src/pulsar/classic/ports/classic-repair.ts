@@ -1,6 +1,6 @@
-import type { SendResult } from '../../../core/replication/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
-import type { OpenResult, SchemaTranslator } from '../../../ports/index.js';
+import type { SendResult } from '../../../supervisor/core/replication/index.js';
+import type { OpenResult, SchemaTranslator } from '../../../supervisor/ports/index.js';
 import type { RepairFacts, ReplicatorQueue, SchemaStanding } from '../decide/index.js';
 
 /** Fills the gaps in one direction of a topic that the brokers replicate themselves. A question rejects if a cluster fails. */

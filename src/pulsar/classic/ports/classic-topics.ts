@@ -1,8 +1,8 @@
-import type { AuditBacklog, TopicLimits } from '../../../core/comparison/index.js';
-import type { Creation, TopicShape } from '../../../core/topic-creation/index.js';
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout, Segment } from '../../../modules/layout/index.js';
-import type { AuditedTopic, AuditStore } from '../../../ports/index.js';
+import type { AuditBacklog, TopicLimits } from '../../../supervisor/core/comparison/index.js';
+import type { Creation, TopicShape } from '../../../supervisor/core/topic-creation/index.js';
+import type { AuditedTopic, AuditStore } from '../../../supervisor/ports/index.js';
 import type { QuotaPolicies, ReplicatorSigns, TopicTraffic } from '../decide/index.js';
 
 /** A classic topic on one cluster, and how far the cluster's own replicator has come. */

@@ -1,6 +1,10 @@
-import type { StoredEntry } from '../../../core/replication/index.js';
-import type { Acknowledgement, PartitionCursors, PositionRanges } from '../../../core/subscriptions/index.js';
 import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { StoredEntry } from '../../../supervisor/core/replication/index.js';
+import type {
+  Acknowledgement,
+  PartitionCursors,
+  PositionRanges,
+} from '../../../supervisor/core/subscriptions/index.js';
 import type { ClassicSubscription, Stored } from '../decide/index.js';
 
 export interface ClassicPartition extends PartitionCursors {

@@ -3,8 +3,8 @@
  * long, so the sizes do not show that. Those copies come first, so one other entry ends the question until a rewind.
  */
 
-import { prefixOf } from '../../../core/subscriptions/index.js';
 import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
+import { prefixOf } from '../../../supervisor/core/subscriptions/index.js';
 import { beginsWithMoved, type ClassicSide } from '../decide/index.js';
 import type { Site } from './site.js';
 

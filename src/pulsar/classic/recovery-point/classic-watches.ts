@@ -1,14 +1,15 @@
 /** Watches the recovery point of each topic of `classicTopics` that has an audit or subscriptions, and names what nothing checks. */
-import type { Condition, DirectionLag, LastKnown } from '../../../core/health/index.js';
+
+import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
+import type { Condition, DirectionLag, LastKnown } from '../../../supervisor/core/health/index.js';
 import {
   type ClassicTopicSettings,
   classicSettingsFor,
   matches,
   namespaceOf,
   type Selection,
-} from '../../../core/selection/index.js';
-import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
-import type { SupervisedTopicStatus } from '../../../runtime/supervisor/index.js';
+} from '../../../supervisor/core/selection/index.js';
+import type { SupervisedTopicStatus } from '../../../supervisor/runtime/supervisor/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';
 import type { ClassicFollowing } from '../sync/index.js';
 import type { ClassicSurvey, Context, IdleTopics } from '../topics/index.js';

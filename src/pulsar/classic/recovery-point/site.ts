@@ -1,7 +1,7 @@
 /** One classic topic on one cluster, as the watch of the recovery point reads it. */
 
 import type { ConcurrencyLimit } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { Reading } from '../decide/index.js';
 import type { ClassicTopics, FollowedTopic, ReplicatorStore } from '../ports/index.js';
 import { type ClassicFollower, type ClusterView, type Partitions, runReadings } from '../sync/index.js';

@@ -1,8 +1,8 @@
 /** Reads the cursors of a classic topic on one cluster, and keeps the figures of the directions from there. Its leader does that. */
 
-import type { Condition, DirectionLag, FailoverEffect, LastKnown } from '../../../core/health/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { getOrCreate, timeOfDay } from '../../../platform/index.js';
+import type { Condition, DirectionLag, FailoverEffect, LastKnown } from '../../../supervisor/core/health/index.js';
 import type { Amount } from '../decide/index.js';
 import { ReplicatorWatch } from './direction.js';
 import type { Cursors, Site, WatchOptions } from './site.js';

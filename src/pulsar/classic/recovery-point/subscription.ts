@@ -1,13 +1,14 @@
 /** Works out what a failover of one subscription would miss and skip. It reads entries only if the standby seems to lack some. */
+
+import { timeOfDay } from '../../../platform/index.js';
 import {
   type Condition,
   commandFor,
   type FailoverEffect,
   messagesText,
   movedCondition,
-} from '../../../core/health/index.js';
-import { commonRanges, type PositionRanges } from '../../../core/subscriptions/index.js';
-import { timeOfDay } from '../../../platform/index.js';
+} from '../../../supervisor/core/health/index.js';
+import { commonRanges, type PositionRanges } from '../../../supervisor/core/subscriptions/index.js';
 import {
   type Amount,
   addedLosses,

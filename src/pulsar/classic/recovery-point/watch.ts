@@ -1,7 +1,8 @@
 /** The recovery point of one classic topic. Each cluster is watched separately, so that a lost one does not delay the others. */
-import type { Condition, DirectionLag, LastKnown } from '../../../core/health/index.js';
+
 import { sharedAbortController, sleepOrAbort } from '../../../platform/index.js';
-import type { FollowedSubscription } from '../../../runtime/subscriptions/index.js';
+import type { Condition, DirectionLag, LastKnown } from '../../../supervisor/core/health/index.js';
+import type { FollowedSubscription } from '../../../supervisor/runtime/subscriptions/index.js';
 import type { ClassicCluster } from '../ports/index.js';
 import type { ClassicFollower } from '../sync/index.js';
 import { Site, type WatchOptions } from './site.js';

@@ -1,4 +1,7 @@
 /** The findings of the audit of a classic topic, as a command has seen them when it began. It never closes later ones. */
+
+import { hasReached, type SegmentPlace } from '../../../modules/entry/index.js';
+import { getOrCreate } from '../../../platform/index.js';
 import {
   type AuditEvidence,
   type AuditedPeriod,
@@ -6,10 +9,8 @@ import {
   type Gap,
   isSameGap,
   keepsCopies,
-} from '../../../core/comparison/index.js';
-import { hasReached, type SegmentPlace } from '../../../modules/entry/index.js';
-import { getOrCreate } from '../../../platform/index.js';
-import type { AuditStore } from '../../../ports/index.js';
+} from '../../../supervisor/core/comparison/index.js';
+import type { AuditStore } from '../../../supervisor/ports/index.js';
 import {
   changeFindings,
   describeFindings,
@@ -19,7 +20,7 @@ import {
   TopicReader,
   timeOfDay,
   whyBroken,
-} from '../../../runtime/audit/index.js';
+} from '../../../supervisor/runtime/audit/index.js';
 import type { ClassicDirection } from '../verify/index.js';
 
 /**

@@ -1,10 +1,11 @@
 /** Compares one direction of a classic topic with the help of its audit, and then sends the missing messages again on request. */
-import { type AuditEvidence, type Gap, messagesIn } from '../../../core/comparison/index.js';
+
 import { type Codecs, later, parseEntry } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { ConcurrencyLimit, getOrCreate, orUndefined } from '../../../platform/index.js';
-import type { DifferingEntry, LoadAudited, ReaderOptions } from '../../../runtime/audit/index.js';
-import { withVerdict } from '../../../runtime/audit/index.js';
+import { type AuditEvidence, type Gap, messagesIn } from '../../../supervisor/core/comparison/index.js';
+import type { DifferingEntry, LoadAudited, ReaderOptions } from '../../../supervisor/runtime/audit/index.js';
+import { withVerdict } from '../../../supervisor/runtime/audit/index.js';
 import {
   type CountedConsequence,
   Doubts,

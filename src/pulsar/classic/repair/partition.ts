@@ -6,8 +6,7 @@
  * 4. Read what the destination has stored between the comparison and the barrier.
  * 5. Send what is still missing. After a failed send, continue with step 3.
  */
-import { brokerCopyIn, CopyReader, gapAt } from '../../../core/comparison/index.js';
-import { rangeAt } from '../../../core/subscriptions/index.js';
+
 import {
   type Codecs,
   hasReached,
@@ -20,9 +19,11 @@ import {
 import { messageOf } from '../../../modules/errors.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { getOrCreate, RETRY, retry } from '../../../platform/index.js';
-import type { SchemaTranslation, SendResult } from '../../../ports/index.js';
-import type { ReaderOptions, TopicReader } from '../../../runtime/audit/index.js';
-import { type DifferingEntry, timeOfDay } from '../../../runtime/audit/index.js';
+import { brokerCopyIn, CopyReader, gapAt } from '../../../supervisor/core/comparison/index.js';
+import { rangeAt } from '../../../supervisor/core/subscriptions/index.js';
+import type { SchemaTranslation, SendResult } from '../../../supervisor/ports/index.js';
+import type { ReaderOptions, TopicReader } from '../../../supervisor/runtime/audit/index.js';
+import { type DifferingEntry, timeOfDay } from '../../../supervisor/runtime/audit/index.js';
 import {
   type Consequence,
   consequencesOf,

@@ -2,8 +2,8 @@
 import { entryKey, repairedCopy, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { RETRY, retry } from '../../../platform/index.js';
-import type { OpenResult, RemoteProducer, SendResult } from '../../../ports/index.js';
-import type { ReaderOptions } from '../../../runtime/audit/index.js';
+import type { OpenResult, RemoteProducer, SendResult } from '../../../supervisor/ports/index.js';
+import type { ReaderOptions } from '../../../supervisor/runtime/audit/index.js';
 import type { Original } from '../decide/index.js';
 import type { ClassicRepairPorts } from '../ports/index.js';
 

@@ -1,11 +1,11 @@
 /** One attempt of a command on a subscription: what `switch` and `resync` read, and how they store roles. */
 
-import { openRuns } from '../../../core/subscriptions/index.js';
 import { isAfter } from '../../../modules/entry/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { allEnded, ConcurrencyLimit } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
-import { eachOnce, withAttempts } from '../../../runtime/subscriptions/index.js';
+import { openRuns } from '../../../supervisor/core/subscriptions/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
+import { eachOnce, withAttempts } from '../../../supervisor/runtime/subscriptions/index.js';
 import {
   type Activation,
   activationOf,

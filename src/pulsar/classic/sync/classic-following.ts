@@ -1,8 +1,8 @@
 /** Runs a follower for each topic of `classicTopics` that has `subscriptions`, and for each other topic with a mirror. The leader of the active cluster follows. */
 
-import { type Condition, type GivenUp, givenUpText } from '../../../core/health/index.js';
-import { classicSettingsFor, coverOf, type Selection } from '../../../core/selection/index.js';
 import { ConcurrencyLimit, getOrCreate } from '../../../platform/index.js';
+import { type Condition, type GivenUp, givenUpText } from '../../../supervisor/core/health/index.js';
+import { classicSettingsFor, coverOf, type Selection } from '../../../supervisor/core/selection/index.js';
 import { UNKNOWN_POLICIES } from '../decide/index.js';
 import type { Context } from '../topics/index.js';
 import { ClassicFollower } from './follower.js';

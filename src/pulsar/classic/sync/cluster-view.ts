@@ -1,10 +1,10 @@
 /** Reads the subscriptions of one topic on one cluster, and makes all changes to them. It asks for statistics only when it needs them. */
 
-import { commonRanges, countEntries, openRuns, unionOf } from '../../../core/subscriptions/index.js';
 import { hasReached } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { allEnded, type ConcurrencyLimit, getOrCreate, Sequence } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import { commonRanges, countEntries, openRuns, unionOf } from '../../../supervisor/core/subscriptions/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import { type ClassicPlan, type ClassicSide, type Stored, WatchedSubscription } from '../decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../ports/index.js';
 import type { ReadOptions } from './reads.js';

@@ -1,9 +1,9 @@
 /** Compares the subscriptions of a classic topic on two clusters, for the follower and for a switch. */
 
-import { type ClusterFacts, prefixOf } from '../../../core/subscriptions/index.js';
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { allEnded } from '../../../platform/index.js';
+import { type ClusterFacts, prefixOf } from '../../../supervisor/core/subscriptions/index.js';
 import {
   type ClassicPlan,
   ClassicTransfer,

@@ -2,11 +2,12 @@
  * Syncs the acknowledgements of one classic topic that Pulsar's own replicator copies: every few seconds, from the active cluster of
  * each subscription to the others. Each cluster is polled separately, so that a lost one does not delay the others.
  */
-import { type Condition, type UnselectedStandby, unselectedConditions } from '../../../core/health/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
 import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } from '../../../platform/index.js';
-import type { Random } from '../../../ports/index.js';
-import type { FollowedSubscription } from '../../../runtime/subscriptions/index.js';
+import { type Condition, type UnselectedStandby, unselectedConditions } from '../../../supervisor/core/health/index.js';
+import type { Random } from '../../../supervisor/ports/index.js';
+import type { FollowedSubscription } from '../../../supervisor/runtime/subscriptions/index.js';
 import { hasMirrorRole, Pace, planWatch, ROUND_MS, SLOW_ROUND_MS, STATISTICS_EVERY } from '../decide/index.js';
 import type { FollowedTopic } from '../ports/index.js';
 import { ClusterView, type ViewOptions } from './cluster-view.js';

@@ -1,7 +1,8 @@
 /** Keeps the stored list of the topics that have mirrors, so that a topic is still watched after it has left the configuration. */
-import { type Condition, givenUpCondition } from '../../../core/health/index.js';
+
 import { messageOf, NewerVersionError } from '../../../modules/errors.js';
 import { ConcurrencyLimit } from '../../../platform/index.js';
+import { type Condition, givenUpCondition } from '../../../supervisor/core/health/index.js';
 import { hasMirrorRole } from '../decide/index.js';
 import type { ClassicCluster } from '../ports/index.js';
 import type { ClassicFollower } from './follower.js';

@@ -1,8 +1,8 @@
 /** Creates the subscriptions of standbys. */
 
-import { type Claim, openRuns, prefixOf } from '../../../core/subscriptions/index.js';
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import { allEnded } from '../../../platform/index.js';
+import { type Claim, openRuns, prefixOf } from '../../../supervisor/core/subscriptions/index.js';
 import {
   type Activation,
   isShortHistory,

@@ -1,7 +1,8 @@
 /** Deletes a mirror whose original was deleted. That only tidies up: quota-relief.ts keeps it from blocking a producer meanwhile. */
-import { judgeLoss, mirrorFactsOf } from '../../../core/subscriptions/index.js';
+
 import { allEnded } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import { judgeLoss, mirrorFactsOf } from '../../../supervisor/core/subscriptions/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import { isDeletionDue, nextOriginal, type OriginalState, type TopicReading, UNEXPLAINED } from '../decide/index.js';
 import { type Partitions, sideOf } from './cluster-view.js';
 import type { StandbyDirection } from './direction.js';

@@ -1,5 +1,7 @@
 /** Says what this installation and its processes select, for the claims on the mirrors of one topic. */
-import { classicSettingsFor, coverOf, type SyncedEntries } from '../../../core/selection/index.js';
+
+import { getOrCreate } from '../../../platform/index.js';
+import { classicSettingsFor, coverOf, type SyncedEntries } from '../../../supervisor/core/selection/index.js';
 import {
   type Claim,
   type Fact,
@@ -9,9 +11,8 @@ import {
   type Keeper,
   keeperOf,
   nextClaim,
-} from '../../../core/subscriptions/index.js';
-import { getOrCreate } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+} from '../../../supervisor/core/subscriptions/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { MirrorStore } from '../ports/index.js';
 import type { ClusterView } from './cluster-view.js';
 

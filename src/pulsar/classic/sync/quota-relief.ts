@@ -2,10 +2,17 @@
  * A message that consumers on the active cluster will not get stays on a mirror, and all later ledgers count against the standby's quota.
  * Without isthmus, a mirror that it has created would not exist. So that gives the oldest of such messages up before the quota is full.
  */
-import type { GivenUp } from '../../../core/health/index.js';
-import { type Fact, judgeLoss, mirrorFactsOf, openRuns, prefixOf } from '../../../core/subscriptions/index.js';
+
 import { hasReached } from '../../../modules/entry/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { GivenUp } from '../../../supervisor/core/health/index.js';
+import {
+  type Fact,
+  judgeLoss,
+  mirrorFactsOf,
+  openRuns,
+  prefixOf,
+} from '../../../supervisor/core/subscriptions/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import { upTo } from '../decide/index.js';
 import type { StandbyDirection } from './direction.js';
 import type { Roles } from './roles.js';

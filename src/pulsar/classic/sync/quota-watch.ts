@@ -1,10 +1,16 @@
 /** Measures the backlogs of one standby against its quotas, and calls the relief for the partitions that would soon block producers. */
-import { type AuditBacklog, nextQuotaLookMs, QUOTA_LOOK_MS, quotaStep } from '../../../core/comparison/index.js';
-import type { QuotaThreat } from '../../../core/health/index.js';
-import type { Fact } from '../../../core/subscriptions/index.js';
-import { splitPartitionName } from '../../../core/topic-creation/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
-import type { Clock } from '../../../ports/index.js';
+import {
+  type AuditBacklog,
+  nextQuotaLookMs,
+  QUOTA_LOOK_MS,
+  quotaStep,
+} from '../../../supervisor/core/comparison/index.js';
+import type { QuotaThreat } from '../../../supervisor/core/health/index.js';
+import type { Fact } from '../../../supervisor/core/subscriptions/index.js';
+import { splitPartitionName } from '../../../supervisor/core/topic-creation/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import {
   fullUnknownQuota,
   HOLD_PROOF_MS,

@@ -1,7 +1,7 @@
 /** Makes the reads that the procedures of one partition ask for. Reads that begin near each other share one reader. */
 import { comparePositions, FIRST_POSITION, hasReached, isAfter, later } from '../../../modules/entry/index.js';
 import { allEnded } from '../../../platform/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
+import type { StoredEntry } from '../../../supervisor/ports/index.js';
 import { type ClassicRead, entriesIn, MIN_SKIPPED, type Reading } from '../decide/index.js';
 import type { FollowedTopic } from '../ports/index.js';
 

@@ -1,5 +1,5 @@
 /** Says why a mirror is not up to date. */
-import { MAY_BLOCK, type QuotaThreat } from '../../../core/health/index.js';
+import { MAY_BLOCK, type QuotaThreat } from '../../../supervisor/core/health/index.js';
 import type { Planned } from './direction.js';
 
 export const LACKS_POSITIONS =

@@ -1,9 +1,9 @@
 /** Makes a standby a mirror again. It only reads the active cluster, so the application keeps running. */
 
-import { isSureMirror, prefixOf } from '../../../core/subscriptions/index.js';
 import { earliest } from '../../../modules/entry/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { allEnded } from '../../../platform/index.js';
+import { isSureMirror, prefixOf } from '../../../supervisor/core/subscriptions/index.js';
 import { type Attempt, attempts, type CommandOptions } from './attempt.js';
 import { sideOf } from './cluster-view.js';
 import { sumOf } from './direction.js';

@@ -3,6 +3,7 @@
  * stored from the latest decision. The queries only return its parts.
  */
 
+import { messageOf } from '../../../modules/errors.js';
 import {
   type ClusterFacts,
   decideRoles,
@@ -10,8 +11,7 @@ import {
   type RoleFacts,
   type StandbySigns,
   type StandbyVerdict,
-} from '../../../core/subscriptions/index.js';
-import { messageOf } from '../../../modules/errors.js';
+} from '../../../supervisor/core/subscriptions/index.js';
 import {
   type Activation,
   activationOf,

@@ -1,5 +1,5 @@
 /** Resolves the setting `subscriptions` of one classic topic, from the statistics that its follower reads anyway. */
-import { coverOf, listedSubscriptions, unlistedSubscriptions } from '../../../core/selection/index.js';
+import { coverOf, listedSubscriptions, unlistedSubscriptions } from '../../../supervisor/core/selection/index.js';
 import { type ClassicSubscription, hasMirrorRole } from '../decide/index.js';
 import type { ClassicPartition, FollowedTopic } from '../ports/index.js';
 

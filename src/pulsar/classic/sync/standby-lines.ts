@@ -1,9 +1,10 @@
 /** Says which subscriptions of one direction a round may work on, and keeps their lines of the status. */
-import { MAY_BLOCK } from '../../../core/health/index.js';
-import { type StandbySituation, Surplus, standbyReport } from '../../../core/subscriptions/index.js';
+
 import { getOrCreate } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
-import type { FollowedSubscription } from '../../../runtime/subscriptions/index.js';
+import { MAY_BLOCK } from '../../../supervisor/core/health/index.js';
+import { type StandbySituation, Surplus, standbyReport } from '../../../supervisor/core/subscriptions/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
+import type { FollowedSubscription } from '../../../supervisor/runtime/subscriptions/index.js';
 import type { StandbyDirection } from './direction.js';
 import { areLinked } from './groups.js';
 import type { Orphans } from './orphans.js';

@@ -1,9 +1,14 @@
 /** The planned switch for a topic that the brokers replicate themselves, and what a failover would do now. */
 
-import { isActiveSource, isSureMirror, isUsed, maySwitchUnasked } from '../../../core/subscriptions/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { allEnded } from '../../../platform/index.js';
-import type { SwitchResult } from '../../../runtime/subscriptions/index.js';
+import {
+  isActiveSource,
+  isSureMirror,
+  isUsed,
+  maySwitchUnasked,
+} from '../../../supervisor/core/subscriptions/index.js';
+import type { SwitchResult } from '../../../supervisor/runtime/subscriptions/index.js';
 import { isSynced, type Replaced, type WatchedSubscription, wasMirrorOf } from '../decide/index.js';
 import { type Attempt, attempts, type CommandOptions } from './attempt.js';
 import { sumOf } from './direction.js';

@@ -1,6 +1,12 @@
 /** Finds the oldest entries of a mirror that consumers on the active cluster will not get. Changes nothing on the clusters. */
-import { commonRanges, type PositionRanges, prefixOf, withoutRanges } from '../../../core/subscriptions/index.js';
+
 import type { SourcePosition } from '../../../modules/entry/index.js';
+import {
+  commonRanges,
+  type PositionRanges,
+  prefixOf,
+  withoutRanges,
+} from '../../../supervisor/core/subscriptions/index.js';
 import { endOfOldest, endOfSettled, endOfUnowed, entriesIn, openOn, upTo } from '../decide/index.js';
 import { sideOf } from './cluster-view.js';
 import { type Snapshot, StandbyDirection } from './direction.js';

@@ -1,6 +1,6 @@
 /** Creates the destinations of the classic topics that the clusters replicate themselves. The leader of the source does it. */
 import { messageOf } from '../../../modules/errors.js';
-import type { PlacedFinding } from '../../../ports/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
 import type { ClassicTopics } from '../ports/index.js';
 import { type ClassicSurvey, classicFinding } from './classic-survey.js';
 import type { Context } from './context.js';

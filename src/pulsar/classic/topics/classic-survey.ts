@@ -1,6 +1,9 @@
 /** Compares the classic topics of the clusters by the rules of topic creation. Changes nothing. */
-import { lacksPosition, lacksPositionText } from '../../../core/comparison/index.js';
-import { placeText } from '../../../core/health/index.js';
+
+import { messageOf } from '../../../modules/errors.js';
+import { getOrCreate } from '../../../platform/index.js';
+import { lacksPosition, lacksPositionText } from '../../../supervisor/core/comparison/index.js';
+import { placeText } from '../../../supervisor/core/health/index.js';
 import {
   type ClassicTopicSettings,
   classicSettingsFor,
@@ -8,17 +11,15 @@ import {
   isRetryTopic,
   matches,
   namespaceOf,
-} from '../../../core/selection/index.js';
+} from '../../../supervisor/core/selection/index.js';
 import {
   CREATION_REASONS,
   type Creation,
   decideCreation,
   type TopicShape,
-} from '../../../core/topic-creation/index.js';
-import { messageOf } from '../../../modules/errors.js';
-import { getOrCreate } from '../../../platform/index.js';
-import type { PlacedFinding } from '../../../ports/index.js';
-import type { DirectionPlace } from '../../../runtime/supervisor/index.js';
+} from '../../../supervisor/core/topic-creation/index.js';
+import type { PlacedFinding } from '../../../supervisor/ports/index.js';
+import type { DirectionPlace } from '../../../supervisor/runtime/supervisor/index.js';
 import type { ClassicTopics } from '../ports/index.js';
 import { isIdleOn } from './classic-topics.js';
 

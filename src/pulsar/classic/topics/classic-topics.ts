@@ -1,8 +1,13 @@
 /** Finds the classic topics that the clusters replicate themselves, and their directions. Changes nothing. Only `isIdleOn` rejects. */
-import { type ExpectedDirection, expectedDirections, type TopicSigns } from '../../../core/comparison/index.js';
-import { isPattern, matches, namespaceOf } from '../../../core/selection/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
 import { getOrCreate } from '../../../platform/index.js';
+import {
+  type ExpectedDirection,
+  expectedDirections,
+  type TopicSigns,
+} from '../../../supervisor/core/comparison/index.js';
+import { isPattern, matches, namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { ClassicTopics, ReplicatedTopics, Replication } from '../ports/index.js';
 import { keepersOf } from './keepers.js';
 

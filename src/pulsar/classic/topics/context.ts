@@ -1,4 +1,4 @@
-import type { Context as SupervisorContext } from '../../../runtime/supervisor/index.js';
+import type { Context as SupervisorContext } from '../../../supervisor/runtime/supervisor/index.js';
 import type { ClassicCluster } from '../ports/index.js';
 
 /** What the parts of the classic job use of their supervisor. */

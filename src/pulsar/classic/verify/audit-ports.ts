@@ -1,14 +1,15 @@
 /** Connects the continuous audit to a classic topic. One of the clusters is far away, so a comparison asks each question once. */
-import { type AuditProgress, BrokerCopies } from '../../../core/comparison/index.js';
+
 import { earliest, hasReached, later, type SegmentPlace, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
-import type { AuditedTopic } from '../../../ports/index.js';
+import { type AuditProgress, BrokerCopies } from '../../../supervisor/core/comparison/index.js';
+import type { AuditedTopic } from '../../../supervisor/ports/index.js';
 import {
   type AuditorOptions,
   createdAtMsOf,
   type KeepingPorts,
   type ReaderOptions,
-} from '../../../runtime/audit/index.js';
+} from '../../../supervisor/runtime/audit/index.js';
 import { keepersOf } from '../topics/index.js';
 import { type ClassicDirection, cursorsIn, factsOf } from './comparison.js';
 

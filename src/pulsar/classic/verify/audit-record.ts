@@ -1,8 +1,15 @@
 /** Reads what the stored record of an audit has found, also if no auditor runs. */
-import type { DirectionAudit } from '../../../core/health/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
-import type { AuditStore, Clock } from '../../../ports/index.js';
-import { changeFindings, loadProgress, openFindings, openUnverified, timeOfDay } from '../../../runtime/audit/index.js';
+import type { DirectionAudit } from '../../../supervisor/core/health/index.js';
+import type { AuditStore, Clock } from '../../../supervisor/ports/index.js';
+import {
+  changeFindings,
+  loadProgress,
+  openFindings,
+  openUnverified,
+  timeOfDay,
+} from '../../../supervisor/runtime/audit/index.js';
 import type { AuditRemains } from '../decide/index.js';
 
 export interface AuditRecord extends Pick<DirectionAudit, 'difference' | 'unverified'> {

@@ -1,16 +1,26 @@
 /** Runs the continuous audit of the classic topics that the clusters replicate themselves. The leader of the source compares. */
-import { type ExpectedDirection, hasQuota, lacksPosition, lacksPositionText } from '../../../core/comparison/index.js';
+
+import type { Layout } from '../../../modules/layout/index.js';
+import { ConcurrencyLimit, getOrCreate, orUndefined, timeOfDay } from '../../../platform/index.js';
+import {
+  type ExpectedDirection,
+  hasQuota,
+  lacksPosition,
+  lacksPositionText,
+} from '../../../supervisor/core/comparison/index.js';
 import {
   auditConditions,
   type Condition,
   type DirectionAudit,
   notComparedConditions,
-} from '../../../core/health/index.js';
-import { type ClassicTopicSettings, classicSettingsFor, type Selection } from '../../../core/selection/index.js';
-import type { Layout } from '../../../modules/layout/index.js';
-import { ConcurrencyLimit, getOrCreate, orUndefined, timeOfDay } from '../../../platform/index.js';
-import { Auditor, type AuditSettings } from '../../../runtime/audit/index.js';
-import type { DirectionPlace } from '../../../runtime/supervisor/index.js';
+} from '../../../supervisor/core/health/index.js';
+import {
+  type ClassicTopicSettings,
+  classicSettingsFor,
+  type Selection,
+} from '../../../supervisor/core/selection/index.js';
+import { Auditor, type AuditSettings } from '../../../supervisor/runtime/audit/index.js';
+import type { DirectionPlace } from '../../../supervisor/runtime/supervisor/index.js';
 import { auditStep, whyDropped } from '../decide/index.js';
 import type { ClassicTopics, ReplicatedTopics } from '../ports/index.js';
 import type { Context, IdleTopics, ReplicatedTopic } from '../topics/index.js';

@@ -2,10 +2,11 @@
  * Connects the comparison to a classic topic that the brokers copy themselves. The cursor of their replicator takes the place of
  * ours. No record says whether a cluster has gone back in time, so the comparison looks at the entries that it has read.
  */
-import { type AuditEvidence, BrokerCopies, lacksPosition } from '../../../core/comparison/index.js';
+
 import type { Layout } from '../../../modules/layout/index.js';
 import { RETRY, retry } from '../../../platform/index.js';
-import type { AuditedTopic, CursorRecord } from '../../../ports/index.js';
+import { type AuditEvidence, BrokerCopies, lacksPosition } from '../../../supervisor/core/comparison/index.js';
+import type { AuditedTopic, CursorRecord } from '../../../supervisor/ports/index.js';
 import {
   type ComparedPorts,
   createdAtMsOf,
@@ -16,7 +17,7 @@ import {
   type VerifyResult,
   verifyAfter,
   whyBroken,
-} from '../../../runtime/audit/index.js';
+} from '../../../supervisor/runtime/audit/index.js';
 import type { Doubts } from '../decide/index.js';
 import type { ReplicatedTopics, Replication } from '../ports/index.js';
 

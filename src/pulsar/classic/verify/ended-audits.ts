@@ -1,8 +1,9 @@
 /** Removes or keeps what is left of the audits that the configuration no longer asks for. */
-import { type Condition, keptAuditConditions } from '../../../core/health/index.js';
-import { classicSettingsFor } from '../../../core/selection/index.js';
-import type { Fact } from '../../../core/subscriptions/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
+import { type Condition, keptAuditConditions } from '../../../supervisor/core/health/index.js';
+import { classicSettingsFor } from '../../../supervisor/core/selection/index.js';
+import type { Fact } from '../../../supervisor/core/subscriptions/index.js';
 import { type AuditRemains, judgeAuditRemoval } from '../decide/index.js';
 import type { Context, ReplicatedTopic } from '../topics/index.js';
 import { keepersOf } from '../topics/index.js';

@@ -2,11 +2,17 @@
  * Keeps the audit's subscriptions on one cluster below the backlog quotas. It needs neither a comparison nor another cluster, because
  * the backlogs grow just when those fail.
  */
-import { type AuditBacklog, nextQuotaLookMs, QUOTA_LOOK_MS, quotaStep } from '../../../core/comparison/index.js';
-import type { Condition } from '../../../core/health/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
 import { allEnded, ConcurrencyLimit, getOrCreate, sleepOrAbort } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import {
+  type AuditBacklog,
+  nextQuotaLookMs,
+  QUOTA_LOOK_MS,
+  quotaStep,
+} from '../../../supervisor/core/comparison/index.js';
+import type { Condition } from '../../../supervisor/core/health/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';
 
 export interface GuardOptions {

@@ -1,8 +1,9 @@
 /** Finds out where the messages of a classic topic have been published, without reading them all. */
-import { originOf } from '../../../core/comparison/index.js';
+
 import { parseEntry, positionBefore } from '../../../modules/entry/index.js';
-import type { StoredEntry } from '../../../ports/index.js';
-import { type ReaderOptions, TopicReader } from '../../../runtime/audit/index.js';
+import { originOf } from '../../../supervisor/core/comparison/index.js';
+import type { StoredEntry } from '../../../supervisor/ports/index.js';
+import { type ReaderOptions, TopicReader } from '../../../supervisor/runtime/audit/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';
 
 /** How many entries are read at each end of a partition. */

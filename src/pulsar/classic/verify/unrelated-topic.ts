@@ -1,6 +1,6 @@
 /** Tells a classic topic that two clusters do not share from one whose replication has stopped. */
 
-import type { ReaderOptions } from '../../../runtime/audit/index.js';
+import type { ReaderOptions } from '../../../supervisor/runtime/audit/index.js';
 import type { ClassicTopics } from '../ports/index.js';
 import { expectedOf, findClassic } from '../topics/index.js';
 import { sampleOrigins } from './sample-origins.js';

@@ -1,8 +1,9 @@
 /** Verifies a classic topic in each direction in which Pulsar replicates it, or should. */
-import { type Coverage, coverageOf, type ExpectedDirection } from '../../../core/comparison/index.js';
+
 import { messageOf } from '../../../modules/errors.js';
-import type { VerifyResult } from '../../../runtime/audit/index.js';
-import { PATIENCE_MS, STALL_MS, type Verification, withRate } from '../../../runtime/operations/index.js';
+import { type Coverage, coverageOf, type ExpectedDirection } from '../../../supervisor/core/comparison/index.js';
+import type { VerifyResult } from '../../../supervisor/runtime/audit/index.js';
+import { PATIENCE_MS, STALL_MS, type Verification, withRate } from '../../../supervisor/runtime/operations/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';
 import { expectedOf, type FoundClassic } from '../topics/index.js';
 import {

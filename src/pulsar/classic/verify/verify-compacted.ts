@@ -1,8 +1,9 @@
 /** Compares the values that a classic topic has only in its compacted view. Pulsar's replicator never reads that view. */
-import { CompactedKeys } from '../../../core/comparison/index.js';
+
 import type { Segment } from '../../../modules/layout/index.js';
-import { TopicReader } from '../../../runtime/audit/index.js';
-import type { Verification } from '../../../runtime/operations/index.js';
+import { CompactedKeys } from '../../../supervisor/core/comparison/index.js';
+import { TopicReader } from '../../../supervisor/runtime/audit/index.js';
+import type { Verification } from '../../../supervisor/runtime/operations/index.js';
 import type { ReplicatedTopics } from '../ports/index.js';
 import type { ClassicDirection } from './comparison.js';
 

@@ -3,8 +3,8 @@
  * machine that reaches the clusters.
  */
 
-import { namespaceOf } from '../../../core/selection/index.js';
 import { messageOf } from '../../../modules/errors.js';
+import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import { movedTopicsOn, topicsOn } from '../../adapter/cluster/index.js';
 import { briefOf } from '../brief.js';
 import type { Config } from '../config/index.js';

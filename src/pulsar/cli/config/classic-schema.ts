@@ -1,6 +1,10 @@
 /** The settings of the entries of `classicTopics`. */
 import type { z } from 'zod';
-import { type ClassicTopicSettings, classicConflict, MISMATCH_CHOICES } from '../../../core/selection/index.js';
+import {
+  type ClassicTopicSettings,
+  classicConflict,
+  MISMATCH_CHOICES,
+} from '../../../supervisor/core/selection/index.js';
 import { clusterName, subscriptionName, topicName, type Warn, withoutScheme } from './names.js';
 import { choice, FLAG, flagOr, group, one, optional, refuse, several, table } from './values.js';
 import { expand } from './variables.js';

@@ -1,7 +1,7 @@
 /** Applies changes of the configuration file while the program runs. */
 import { statSync } from 'node:fs';
 import { sleepOrAbort, systemClock } from '../../../platform/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock } from '../../../supervisor/ports/index.js';
 import { ConfigError } from './faults.js';
 import { type Config, loadConfig, readConfigText } from './parse.js';
 import type { ClusterConfig } from './schema.js';

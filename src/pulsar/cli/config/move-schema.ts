@@ -1,5 +1,6 @@
 /** The settings of the entries of `moves`. */
 import type { z } from 'zod';
+import { PARTITION_HASHES } from '../../../modules/ring/index.js';
 import {
   ACCEPTANCES,
   INVENTORY_KINDS,
@@ -7,8 +8,7 @@ import {
   MAX_MOVE_SEGMENTS,
   type MoveSettings,
   type Rate,
-} from '../../../core/selection/index.js';
-import { PARTITION_HASHES } from '../../../modules/ring/index.js';
+} from '../../../supervisor/core/selection/index.js';
 import { clusterName, topicName, type Warn, withoutScheme } from './names.js';
 import { count } from './units.js';
 import { choice, FLAG, group, type Kind, one, optional, required, several, table, Unfit } from './values.js';

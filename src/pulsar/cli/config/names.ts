@@ -1,5 +1,5 @@
 /** The names of clusters, namespaces, topics and subscriptions, and the directions between clusters. */
-import type { Direction } from '../../../core/selection/index.js';
+import type { Direction } from '../../../supervisor/core/selection/index.js';
 import { shortened } from './faults.js';
 import { type Kind, text, Unfit } from './values.js';
 

@@ -10,7 +10,7 @@ import {
   type SettingRow,
   type SettingValues,
   TOPIC_SETTINGS,
-} from '../../../core/selection/index.js';
+} from '../../../supervisor/core/selection/index.js';
 import { ADMIN_URL, fileIn, HOST_NAME, LISTEN_HOST, SERVICE_URL, SNI_PROXY_URL } from './addresses.js';
 import { classicSchema } from './classic-schema.js';
 import { isGroup } from './document.js';

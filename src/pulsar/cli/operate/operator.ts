@@ -1,7 +1,7 @@
 /** A command at work on one topic: its clusters, its output, and its requests to the running processes. */
 
-import type { Layout } from '../../../core/index.js';
 import { pollUntil, sharedAbortController, systemClock } from '../../../platform/index.js';
+import type { Layout } from '../../../supervisor/core/index.js';
 import { askMembers } from '../../adapter/cluster/index.js';
 import type { Call } from '../arguments.js';
 import type { Config } from '../config/index.js';

@@ -1,5 +1,5 @@
 /** A cut-over and the end of a move also apply to the retry and dead-letter topics that are moved with its topic. */
-import { possibleOwners } from '../../../core/selection/index.js';
+import { possibleOwners } from '../../../supervisor/core/selection/index.js';
 import type { Direction } from './session.js';
 
 type Known = ReadonlyMap<string, readonly Direction[]>;

@@ -2,7 +2,7 @@
 import { hostname, userInfo } from 'node:os';
 import { messageOf } from '../../../modules/errors.js';
 import { getOrCreate } from '../../../platform/index.js';
-import type { DirectionOperations, NamedDirection } from '../../../ports/private/index.js';
+import type { DirectionOperations, NamedDirection } from '../../../supervisor/ports/private/index.js';
 import {
   directionsTo,
   type OperatedCluster as Operated,

@@ -1,5 +1,5 @@
 /** The catch-ups of all processes, as one line for each pair of clusters. */
-import { CATCH_UP_LIMITS, type CatchUp, type Health, pairKey } from '../../../core/health/index.js';
+import { CATCH_UP_LIMITS, type CatchUp, type Health, pairKey } from '../../../supervisor/core/health/index.js';
 import { type Group, grouped } from './grouped.js';
 import { duration, plural } from './words.js';
 

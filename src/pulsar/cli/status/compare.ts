@@ -2,7 +2,7 @@
  * Compares the layouts of clusters: finds the hash ranges with the same segments and buckets, and describes the others.
  * Planned changes of a controller are not considered.
  */
-import { equalShapes, type HashRange, type Layout, type Segment, shapeOf } from '../../../core/index.js';
+import { equalShapes, type HashRange, type Layout, type Segment, shapeOf } from '../../../supervisor/core/index.js';
 import { plural } from './words.js';
 
 /**

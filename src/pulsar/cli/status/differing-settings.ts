@@ -1,7 +1,7 @@
 /** Finds processes that share the work with different settings. The one that leads a cluster decides what is synced and audited. */
 import { createHash } from 'node:crypto';
-import { type Problem, problemOf } from '../../../core/health/index.js';
-import type { Selection } from '../../../core/selection/index.js';
+import { type Problem, problemOf } from '../../../supervisor/core/health/index.js';
+import type { Selection } from '../../../supervisor/core/selection/index.js';
 import type { StatusDocument } from './document.js';
 
 /** A hash of each part of the configuration that must be equal. Addresses, credentials and limits may differ. */

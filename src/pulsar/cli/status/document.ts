@@ -17,7 +17,7 @@ import {
   remedyForStop,
   type StandbyStatus,
   type StoppedPlace,
-} from '../../../core/health/index.js';
+} from '../../../supervisor/core/health/index.js';
 import type {
   ControllerStatus,
   HashRange,
@@ -26,9 +26,14 @@ import type {
   RateLimitReport,
   ReplicatorCounters,
   Segment,
-} from '../../../core/index.js';
-import type { CutoverStage, Finding } from '../../../ports/index.js';
-import { type MoveStatus, type ReplicatorStatus, type SegmentLine, topicStatus } from '../../../runtime/index.js';
+} from '../../../supervisor/core/index.js';
+import type { CutoverStage, Finding } from '../../../supervisor/ports/index.js';
+import {
+  type MoveStatus,
+  type ReplicatorStatus,
+  type SegmentLine,
+  topicStatus,
+} from '../../../supervisor/runtime/index.js';
 import { describeTopic } from '../../adapter/cluster/index.js';
 import { type Suggest, suggester } from '../suggest.js';
 import { VERSION } from '../version.js';

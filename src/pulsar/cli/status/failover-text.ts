@@ -1,5 +1,5 @@
 /** Says what a failover would do, to one subscription or to many. */
-import { type FailoverEffect, messagesText } from '../../../core/health/index.js';
+import { type FailoverEffect, messagesText } from '../../../supervisor/core/health/index.js';
 import type { Suggest } from '../suggest.js';
 import type { StatusDocument, SubscriptionLine, TopicLine } from './document.js';
 import { grouped } from './grouped.js';

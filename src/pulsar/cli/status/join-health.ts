@@ -6,7 +6,7 @@ import {
   type Problem,
   problemKey,
   problemOf,
-} from '../../../core/health/index.js';
+} from '../../../supervisor/core/health/index.js';
 import { joinCatchUps } from './catch-up.js';
 import { differingSettings } from './differing-settings.js';
 import type { StatusDocument } from './document.js';

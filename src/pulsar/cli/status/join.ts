@@ -1,7 +1,7 @@
 /** Merges the status documents of several isthmus processes into one. */
-import { type Problem, pairKey, topicsOf, withRecoveryPoints } from '../../../core/health/index.js';
-import type { ReplicatorCounters } from '../../../core/index.js';
-import { matches, namespaceOf } from '../../../core/selection/index.js';
+import { type Problem, pairKey, topicsOf, withRecoveryPoints } from '../../../supervisor/core/health/index.js';
+import type { ReplicatorCounters } from '../../../supervisor/core/index.js';
+import { matches, namespaceOf } from '../../../supervisor/core/selection/index.js';
 import { type ClusterLine, type DirectionLine, lagOf, type StatusDocument, type TopicLine } from './document.js';
 import { type Group, grouped } from './grouped.js';
 import { joinHealth } from './join-health.js';

@@ -1,5 +1,5 @@
 /** Says which standby of a silent cluster is safe to fail over to. */
-import { isSafeStandby, type LastStandby, messagesText, type Outage } from '../../../core/health/index.js';
+import { isSafeStandby, type LastStandby, messagesText, type Outage } from '../../../supervisor/core/health/index.js';
 import type { OutageStandby, StatusDocument, SubscriptionLine } from './document.js';
 import { type Group, grouped } from './grouped.js';
 import { plural, timeText } from './words.js';

@@ -1,5 +1,11 @@
 /** The report of a cluster that does not answer, as text for a terminal. */
-import { countFigures, type LastFigures, measuredAtMs, type Outage, problemOf } from '../../../core/health/index.js';
+import {
+  countFigures,
+  type LastFigures,
+  measuredAtMs,
+  type Outage,
+  problemOf,
+} from '../../../supervisor/core/health/index.js';
 import type { Suggest } from '../suggest.js';
 import type { StatusDocument } from './document.js';
 import { reportOf } from './outages.js';

@@ -6,7 +6,7 @@ import {
   newestFigures,
   type Outage,
   type Remedy,
-} from '../../../core/health/index.js';
+} from '../../../supervisor/core/health/index.js';
 import type { Suggest } from '../suggest.js';
 import type { OutageReport, StatusDocument, TopicLine } from './document.js';
 import { type Group, grouped } from './grouped.js';

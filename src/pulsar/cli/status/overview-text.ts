@@ -5,7 +5,7 @@ import {
   type Problem,
   problemPlaceText,
   topicsOf,
-} from '../../../core/health/index.js';
+} from '../../../supervisor/core/health/index.js';
 import type { Suggest } from '../suggest.js';
 import type { StatusDocument, SubscriptionLine, TopicLine } from './document.js';
 import { failoverCells, isMeasured, unsyncedOf } from './failover-text.js';

@@ -1,5 +1,5 @@
 /** Shows the progress in the last line of a terminal. Messages appear above it. */
-import { problemPlaceText } from '../../../core/health/index.js';
+import { problemPlaceText } from '../../../supervisor/core/health/index.js';
 import type { StatusDocument } from './document.js';
 import { unclosedAmong } from './unclosed-moves.js';
 import { plural, printable } from './words.js';

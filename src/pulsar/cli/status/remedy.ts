@@ -1,5 +1,5 @@
 /** Writes what operators can do about a problem. */
-import type { Remedy } from '../../../core/health/index.js';
+import type { Remedy } from '../../../supervisor/core/health/index.js';
 import type { Suggest } from '../suggest.js';
 
 /** A command comes last, so that it can be pasted as it is. */

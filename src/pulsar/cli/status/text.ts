@@ -1,5 +1,5 @@
 /** The status as text for a terminal. */
-import type { DirectionLag } from '../../../core/health/index.js';
+import type { DirectionLag } from '../../../supervisor/core/health/index.js';
 import { type Suggest, suggester } from '../suggest.js';
 import { catchUpLines } from './catch-up.js';
 import type { Convergence } from './compare.js';

@@ -1,10 +1,10 @@
 /** Pulsar 5.0.1 lacks these requests. The answers follow the source of its later versions. */
 import { expect, it } from 'vitest';
-import { defaultSettings, type Selection } from '../../../../src/core/selection/index.js';
 import { ownTtls } from '../../../../src/pulsar/adapter/check/own-ttls.js';
 import { readPolicies } from '../../../../src/pulsar/adapter/connection/index.js';
 import { PulsarAdmin } from '../../../../src/pulsar/adapter/index.js';
 import { discardRulesOf } from '../../../../src/pulsar/adapter/source/index.js';
+import { defaultSettings, type Selection } from '../../../../src/supervisor/core/selection/index.js';
 
 const ANSWERS: Record<string, unknown> = {
   'namespaces/t/n': { message_ttl_in_seconds: 60 },

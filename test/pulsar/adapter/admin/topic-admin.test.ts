@@ -1,10 +1,10 @@
 /** Tests look-ups of topics, and calls that create them, against local servers with the answers of Pulsar 5.0.1. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Creation } from '../../../../src/core/topic-creation/index.js';
 import { createLayout, formatLayout } from '../../../../src/modules/layout/index.js';
-import type { TopicLookUps, TopicName } from '../../../../src/ports/index.js';
 import { type AdminOptions, pulsarTopicAdmin } from '../../../../src/pulsar/adapter/admin/index.js';
+import type { Creation } from '../../../../src/supervisor/core/topic-creation/index.js';
+import type { TopicLookUps, TopicName } from '../../../../src/supervisor/ports/index.js';
 import { serve } from '../../../support/http.js';
 
 const { signal } = new AbortController();

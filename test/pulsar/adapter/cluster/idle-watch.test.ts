@@ -1,10 +1,10 @@
 /** The watch of a sleeping topic on the model of a broker, and its care for the subscription. */
 import { createLayout } from 'isthmus';
 import { expect, it } from 'vitest';
-import { sessionRecord } from '../../../../src/core/replication/index.js';
 import { IdleWatches } from '../../../../src/pulsar/adapter/cluster/idle-watch.js';
 import type { PulsarConnection } from '../../../../src/pulsar/adapter/connection/index.js';
 import type { PulsarClient } from '../../../../src/pulsar/adapter/protocol/index.js';
+import { sessionRecord } from '../../../../src/supervisor/core/replication/index.js';
 import { ModelBroker } from '../model-broker.js';
 
 const SUBSCRIPTION = 'isthmus.b';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { defaultSettings, type Selection } from '../../../../src/core/selection/index.js';
 import { IsthmusError, NewerVersionError } from '../../../../src/modules/errors.js';
 import { stateConditions } from '../../../../src/pulsar/adapter/connection/conditions.js';
 import type { StateTopic } from '../../../../src/pulsar/adapter/index.js';
+import { defaultSettings, type Selection } from '../../../../src/supervisor/core/selection/index.js';
 
 const selection: Selection = {
   clusters: new Map(),

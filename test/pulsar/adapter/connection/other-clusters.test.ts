@@ -4,7 +4,7 @@ import { PulsarConnection, supervisedCluster } from '../../../../src/pulsar/adap
 import { addressesOfOthers } from '../../../../src/pulsar/adapter/connection/other-clusters.js';
 import { parseConfig } from '../../../../src/pulsar/cli/config/index.js';
 import { openClusters } from '../../../../src/pulsar/cli/invocation.js';
-import { createSupervisor } from '../../../../src/runtime/supervisor/index.js';
+import { createSupervisor } from '../../../../src/supervisor/runtime/supervisor/index.js';
 import { serve } from '../../../support/http.js';
 import { nothing, scriptedBroker } from '../protocol/scripted-broker.js';
 

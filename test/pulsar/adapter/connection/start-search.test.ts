@@ -1,8 +1,8 @@
 import { createPulsarClient, type PulsarClient } from 'isthmus/adapters/pulsar';
 import { expect, it } from 'vitest';
-import { isOldSample } from '../../../../src/core/comparison/index.js';
 import { after, systemClock } from '../../../../src/platform/index.js';
 import { lastOldEntry } from '../../../../src/pulsar/adapter/connection/start-search.js';
+import { isOldSample } from '../../../../src/supervisor/core/comparison/index.js';
 import type { Broker } from '../../../world/broker/broker.js';
 import { readEntry, writeEntry } from '../../../world/broker/entries.js';
 import { ADDRESSES, onModel } from '../../../world/on-model.js';

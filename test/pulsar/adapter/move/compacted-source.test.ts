@@ -1,6 +1,5 @@
 /** A move of a partition whose oldest messages exist only in its compacted view. */
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryTopic } from '../../../../src/adapters/memory/index.js';
 import {
   batchMessage,
   encodeBatch,
@@ -13,7 +12,8 @@ import {
 } from '../../../../src/modules/entry/index.js';
 import { hasPassedView, withCompactedView } from '../../../../src/pulsar/adapter/move/compacted-source.js';
 import type { PulsarClient } from '../../../../src/pulsar/adapter/protocol/index.js';
-import { createReplicator } from '../../../../src/runtime/index.js';
+import { MemoryTopic } from '../../../../src/supervisor/adapters/memory/index.js';
+import { createReplicator } from '../../../../src/supervisor/runtime/index.js';
 import { classicLayout } from '../../../support/moves.js';
 import { OUTER } from '../../../support/rebatch.js';
 import { until } from '../../../support/until.js';

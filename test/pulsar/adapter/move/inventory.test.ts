@@ -1,7 +1,6 @@
 /** The fate of each thing that the source of a move has. The answers of the brokers were recorded on Pulsar 4.0.8 and 5.0.1. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { whyStopped } from '../../../../src/core/inventory/index.js';
 import { PulsarAdmin } from '../../../../src/pulsar/adapter/admin/index.js';
 import { POLICIES } from '../../../../src/pulsar/adapter/admin/policy-table.js';
 import { scopesOf, topicPolicies, withScopes } from '../../../../src/pulsar/adapter/admin/topic-policies.js';
@@ -11,6 +10,7 @@ import { retryTopicsOf } from '../../../../src/pulsar/adapter/move/inventory/ret
 import { InventoryWatch } from '../../../../src/pulsar/adapter/move/inventory/watch.js';
 import { discardRulesOf } from '../../../../src/pulsar/adapter/source/discard-rules.js';
 import { verdictOf } from '../../../../src/pulsar/cli/commands/check/check-moves.js';
+import { whyStopped } from '../../../../src/supervisor/core/inventory/index.js';
 import { serve } from '../../../support/http.js';
 import { unknownRoute } from '../../../world/broker/rest-route.js';
 

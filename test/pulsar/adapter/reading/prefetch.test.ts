@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { MemoryBudget } from '../../../../src/core/replication/index.js';
 import { Prefetch } from '../../../../src/pulsar/adapter/reading/prefetch.js';
 import { ReaderMemory } from '../../../../src/pulsar/adapter/reading/reader-memory.js';
+import { MemoryBudget } from '../../../../src/supervisor/core/replication/index.js';
 import { HandClock } from '../../../support/hand-clock.js';
 import { writeEntry } from '../../../world/broker/entries.js';
 

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { batchMessage, encodeBatch, encodeMessage, type OuterFields } from '../../../../src/modules/entry/index.js';
 import { type PulsarRemoteOptions, pulsarRemote } from '../../../../src/pulsar/adapter/remote/index.js';
 import { RequestError, type TopicRequests } from '../../../../src/pulsar/adapter/topic/requests.js';
-import { PinKeeper } from '../../../../src/runtime/recovery/pin-keeper.js';
+import { PinKeeper } from '../../../../src/supervisor/runtime/recovery/pin-keeper.js';
 import { chain, sendOf } from '../../../../src/testing/remote-lane.js';
 import { HandClock } from '../../../support/hand-clock.js';
 import { until } from '../../../support/until.js';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { NO_FIGURES } from '../../../../src/core/health/index.js';
 import { formatFigures, parseFigures } from '../../../../src/pulsar/adapter/state/figures.js';
+import { NO_FIGURES } from '../../../../src/supervisor/core/health/index.js';
 
 const FIGURES = {
   lastKnown: [{ topic: 't/n/x', to: 'b', atMs: 9, messages: 5, isEstimate: true, completeBeforeMs: 3 }],

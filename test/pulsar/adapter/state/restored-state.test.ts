@@ -3,10 +3,10 @@ import { type CursorRecord, createSupervisor } from 'isthmus';
 import { createPulsarClient, pulsarCluster } from 'isthmus/adapters/pulsar';
 import { parseSourcePosition } from 'isthmus/core';
 import { expect, it } from 'vitest';
-import { sessionRecord } from '../../../../src/core/replication/index.js';
 import { systemClock } from '../../../../src/platform/index.js';
 import { StateTopic } from '../../../../src/pulsar/adapter/state/index.js';
-import { claimIdOf } from '../../../../src/runtime/recovery/sessions.js';
+import { sessionRecord } from '../../../../src/supervisor/core/replication/index.js';
+import { claimIdOf } from '../../../../src/supervisor/runtime/recovery/sessions.js';
 import { CODECS } from '../../../world/actors/product.js';
 import { ADDRESSES, onModel } from '../../../world/on-model.js';
 

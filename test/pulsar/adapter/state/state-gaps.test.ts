@@ -1,10 +1,10 @@
 /** A compaction of the state topic overtakes a reader. */
 import { createPulsarClient } from 'isthmus/adapters/pulsar';
 import { expect, it } from 'vitest';
-import { defaultSettings } from '../../../../src/core/selection/index.js';
 import { systemClock } from '../../../../src/platform/index.js';
 import { stateConditions } from '../../../../src/pulsar/adapter/connection/conditions.js';
 import { StateTopic } from '../../../../src/pulsar/adapter/state/index.js';
+import { defaultSettings } from '../../../../src/supervisor/core/selection/index.js';
 import type { Broker } from '../../../world/broker/broker.js';
 import type { Topic } from '../../../world/broker/topic.js';
 import { ADDRESSES, onModel } from '../../../world/on-model.js';

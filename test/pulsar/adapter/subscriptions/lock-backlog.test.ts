@@ -1,7 +1,7 @@
 /** The lock with which a follower advances a mirror. */
 import { expect, it } from 'vitest';
-import { joinBuffers, writeEntry } from '../../../../src/core/index.js';
 import { PulsarConnection, supervisedCluster } from '../../../../src/pulsar/adapter/cluster/index.js';
+import { joinBuffers, writeEntry } from '../../../../src/supervisor/core/index.js';
 import type { Scalable } from '../../../world/broker/disk.js';
 import { readEntry } from '../../../world/broker/entries.js';
 import { ADDRESSES, onModel } from '../../../world/on-model.js';

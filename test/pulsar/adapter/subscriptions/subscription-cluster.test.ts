@@ -1,6 +1,5 @@
 /** Tests which evidence the adapter takes from a broker's answers. Each test chooses the statistics. */
 import { expect, it } from 'vitest';
-import { createLayout, joinBuffers, writeEntry } from '../../../../src/core/index.js';
 import {
   PulsarAdmin,
   type PulsarClient,
@@ -8,7 +7,8 @@ import {
   type StateTopic,
 } from '../../../../src/pulsar/adapter/index.js';
 import { segmentTopic } from '../../../../src/pulsar/adapter/topic/segment-topics.js';
-import { entryOn } from '../../../../src/runtime/subscriptions/stale-cursors.js';
+import { createLayout, joinBuffers, writeEntry } from '../../../../src/supervisor/core/index.js';
+import { entryOn } from '../../../../src/supervisor/runtime/subscriptions/stale-cursors.js';
 import { until } from '../../../support/until.js';
 import { ModelBroker } from '../model-broker.js';
 

@@ -1,12 +1,12 @@
 /** Tests how isthmus takes over a subscription that applications use. Each test chooses the statistics. */
 import { expect, it } from 'vitest';
-import { joinBuffers } from '../../../../src/core/index.js';
 import { writeEntry } from '../../../../src/modules/entry/index.js';
 import { createLayout, splitSegment } from '../../../../src/modules/layout/index.js';
-import type { LockedSubscription } from '../../../../src/ports/index.js';
 import type { AdminFailure } from '../../../../src/pulsar/adapter/admin/index.js';
 import { lockSubscription, PulsarAdmin } from '../../../../src/pulsar/adapter/index.js';
 import { segmentTopic } from '../../../../src/pulsar/adapter/topic/segment-topics.js';
+import { joinBuffers } from '../../../../src/supervisor/core/index.js';
+import type { LockedSubscription } from '../../../../src/supervisor/ports/index.js';
 import { until } from '../../../support/until.js';
 import { fromMessageId } from '../../../world/broker/position.js';
 import { ModelBroker } from '../model-broker.js';

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { parseEntry } from '../../../../src/modules/entry/index.js';
-import type { SendResult, StoredEntry } from '../../../../src/ports/index.js';
 import type { RepairFacts } from '../../../../src/pulsar/classic/decide/index.js';
 import type { RepairOptions } from '../../../../src/pulsar/classic/repair/direction.js';
 import { AuditedGaps } from '../../../../src/pulsar/classic/repair/index.js';
-import { loadProgress } from '../../../../src/runtime/audit/index.js';
+import type { SendResult, StoredEntry } from '../../../../src/supervisor/ports/index.js';
+import { loadProgress } from '../../../../src/supervisor/runtime/audit/index.js';
 import { at, batch, chunk, gapOf, message, NO_LIMITS, NOW_MS, Pair } from '../pair.js';
 
 const REPAIRED = ['one', 'four', 'two', 'three'];

@@ -1,11 +1,11 @@
 /** The setting `classicTopics`. test/servers/pulsar/long/topic-creation-classic.pulsar.test.ts has the whole table on real brokers. */
 import type { SupervisorOptions } from 'isthmus';
 import { expect, it } from 'vitest';
-import type { TopicShape } from '../../../../src/core/topic-creation/index.js';
 import { classicJob } from '../../../../src/pulsar/classic/index.js';
 import type { ClassicTopics } from '../../../../src/pulsar/classic/ports/index.js';
 import { parseConfig } from '../../../../src/pulsar/cli/config/index.js';
-import { supervise, TestCluster } from '../../../runtime/supervisor/stage.js';
+import type { TopicShape } from '../../../../src/supervisor/core/topic-creation/index.js';
+import { supervise, TestCluster } from '../../../supervisor/runtime/supervisor/stage.js';
 
 const X = 't/n/x';
 const CREATE = { 't/n/*': { createTopics: true } };

@@ -1,7 +1,7 @@
 /** The audit of a classic topic that is deleted and created again, on both clusters or only on the destination. */
 import { expect, it } from 'vitest';
 import { systemClock } from '../../../../src/platform/index.js';
-import { changeFindings } from '../../../../src/runtime/audit/index.js';
+import { changeFindings } from '../../../../src/supervisor/runtime/audit/index.js';
 import { onStage, pass, type Stage, TOPIC } from '../stage.js';
 import { DELETING, started } from './audit-scene.js';
 

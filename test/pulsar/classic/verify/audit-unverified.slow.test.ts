@@ -1,10 +1,10 @@
 /** The audit of a classic topic reports the messages that the source has deleted before their comparison, and nothing else. */
 import { expect, it, vi } from 'vitest';
-import { parseAuditProgress } from '../../../../src/core/comparison/index.js';
 import { systemClock } from '../../../../src/platform/index.js';
 import { unverifiedIn } from '../../../../src/pulsar/classic/verify/index.js';
 import { verifiedText } from '../../../../src/pulsar/cli/status/overview-text.js';
-import { changeFindings, openFindings } from '../../../../src/runtime/audit/index.js';
+import { parseAuditProgress } from '../../../../src/supervisor/core/comparison/index.js';
+import { changeFindings, openFindings } from '../../../../src/supervisor/runtime/audit/index.js';
 import { onStage, pass, type Stage, TOPIC } from '../stage.js';
 import { AUDITED, codesOf, DELETING, settingsOf, started } from './audit-scene.js';
 

@@ -29,7 +29,7 @@ import { COMMANDS } from '../../../../src/pulsar/cli/command-table.js';
 import { answerOperators } from '../../../../src/pulsar/cli/operator-requests.js';
 import { readStatus } from '../../../../src/pulsar/cli/processes.js';
 import { statusDocument } from '../../../../src/pulsar/cli/status/index.js';
-import { createExchangeHandler } from '../../../../src/runtime/index.js';
+import { createExchangeHandler } from '../../../../src/supervisor/runtime/index.js';
 import { planningHost } from '../../../support/planning-host.js';
 import { until } from '../../../support/until.js';
 import type { ModelBroker } from '../../adapter/model-broker.js';

@@ -1,7 +1,7 @@
 /** Sample inputs for the status document with measured lags and problems, for few topics and for a thousand. */
 
-import { type DirectionLag, problemOf } from '../../../../src/core/health/index.js';
 import type { StatusView, TopicView } from '../../../../src/pulsar/cli/status/index.js';
+import { type DirectionLag, problemOf } from '../../../../src/supervisor/core/health/index.js';
 import { convergedTopic, divergedTopic, nowMs, statusView } from './view.js';
 
 const STUCK = 'shop/eu/orders-777';

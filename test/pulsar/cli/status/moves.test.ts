@@ -8,7 +8,7 @@ import {
   statusText,
   type TopicView,
 } from '../../../../src/pulsar/cli/status/index.js';
-import type { MoveStatus } from '../../../../src/runtime/index.js';
+import type { MoveStatus } from '../../../../src/supervisor/runtime/index.js';
 import { classicLayout } from '../../../support/moves.js';
 import { convergedTopic, nowMs, replicator, segment, statusView } from './view.js';
 

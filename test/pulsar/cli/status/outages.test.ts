@@ -1,6 +1,5 @@
 /** The status while a cluster does not answer. */
 import { describe, expect, it } from 'vitest';
-import { problemOf } from '../../../../src/core/health/index.js';
 import {
   joinStatus,
   type StatusView,
@@ -9,6 +8,7 @@ import {
   statusText,
 } from '../../../../src/pulsar/cli/status/index.js';
 import { VERSION } from '../../../../src/pulsar/cli/version.js';
+import { problemOf } from '../../../../src/supervisor/core/health/index.js';
 import { disaster, thousandTopics } from './fleet.js';
 import { nowMs } from './view.js';
 

@@ -1,7 +1,7 @@
 /** The progress line on a terminal. */
 import { expect, it } from 'vitest';
-import { problemOf } from '../../../../src/core/health/index.js';
 import { Progress, type StatusDocument, statusDocument } from '../../../../src/pulsar/cli/status/index.js';
+import { problemOf } from '../../../../src/supervisor/core/health/index.js';
 import { convergedTopic, divergedTopic, nowMs, replicator, statusView } from './view.js';
 
 const CLEAR = '\r\x1b[K';

@@ -1,9 +1,9 @@
 /** The text of `isthmus status`. */
 import { describe, expect, it } from 'vitest';
-import { problemOf } from '../../../../src/core/health/index.js';
 import { statusDocument, statusOf, statusText } from '../../../../src/pulsar/cli/status/index.js';
 import { suggester } from '../../../../src/pulsar/cli/suggest.js';
 import { VERSION } from '../../../../src/pulsar/cli/version.js';
+import { problemOf } from '../../../../src/supervisor/core/health/index.js';
 import { fiftyClassicTopics, HELD, measured, thousandTopics } from './fleet.js';
 import { convergedTopic, divergedTopic, nowMs, statusView } from './view.js';
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import type { ProblemCode } from '../../../../src/core/health/index.js';
+import type { ProblemCode } from '../../../../src/supervisor/core/health/index.js';
 import { freePort } from '../../../support/free-port.js';
 import { expectAlerts } from '../../../support/promtool.js';
 import { FORTH, waitFor, write } from '../scenario.js';

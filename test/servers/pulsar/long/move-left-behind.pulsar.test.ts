@@ -5,8 +5,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Cluster } from '../../../../scripts/real-brokers/brokers.js';
 import { isCaughtUp, ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import type { PlannedMove } from '../../../../src/ports/index.js';
 import { createPulsarClient } from '../../../../src/pulsar/adapter/protocol/index.js';
+import type { PlannedMove } from '../../../../src/supervisor/ports/index.js';
 import { numbered, numbersOf } from '../judge/index.js';
 import {
   type App,

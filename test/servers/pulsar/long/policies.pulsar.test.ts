@@ -15,8 +15,8 @@ import type { ProducerSettings, Read } from '../../../../scripts/real-brokers/ja
 import { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import { makeEncryptionKey } from '../../../../scripts/real-brokers/secrets.js';
-import type { Problem } from '../../../../src/core/health/index.js';
 import { ConcurrencyLimit } from '../../../../src/platform/index.js';
+import type { Problem } from '../../../../src/supervisor/core/health/index.js';
 import {
   OTHER_FIELDS,
   POLICY_CASES,

@@ -10,8 +10,8 @@ import {
   startBrokers,
 } from '../../../../scripts/real-brokers/brokers.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import type { TopicAdmin, TopicName } from '../../../../src/ports/index.js';
 import { type AdminOptions, pulsarTopicAdmin } from '../../../../src/pulsar/adapter/index.js';
+import type { TopicAdmin, TopicName } from '../../../../src/supervisor/ports/index.js';
 import { shapeOn } from '../topic-creation-stage.js';
 
 let brokers: Brokers;

@@ -7,7 +7,7 @@ import { testTopicAdmin } from 'isthmus/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import { SEEN } from '../../../../scripts/topic-creation/seen.js';
-import { cellOf, creationRuleOf, policyFromConfig } from '../../../../src/core/topic-creation/index.js';
+import { cellOf, creationRuleOf, policyFromConfig } from '../../../../src/supervisor/core/topic-creation/index.js';
 import { both, CELLS, LOCALS, REMOTES } from '../topic-creation-cells.js';
 import {
   CreationStage,

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import { defaultCodecs, sharedAbortController, systemClock } from '../../../../src/platform/index.js';
 import { auditPorts, PulsarConnection } from '../../../../src/pulsar/adapter/cluster/index.js';
-import { verifyDirection } from '../../../../src/runtime/audit/index.js';
+import { verifyDirection } from '../../../../src/supervisor/runtime/audit/index.js';
 import { FORTH, settle, waitFor, write } from '../scenario.js';
 import { CHECK, expectOk, Stage } from '../stage.js';
 

@@ -1,7 +1,7 @@
 /** The fates of the rights and properties of a source, and of the members of its namespace that are no policies. */
 
-import { namespaceOf } from '../../../../core/selection/index.js';
 import { show } from '../../../../modules/errors.js';
+import { namespaceOf } from '../../../../supervisor/core/selection/index.js';
 import {
   isEmpty,
   namespacePath,

@@ -1,7 +1,7 @@
 /** The fates of what the clients of a source depend on: subscriptions, schemas, retry topics and sequence ids. */
-import { retryTopicText } from '../../../../core/health/index.js';
-import { isRetryTopic } from '../../../../core/selection/index.js';
-import type { Finding } from '../../../../ports/index.js';
+import { retryTopicText } from '../../../../supervisor/core/health/index.js';
+import { isRetryTopic } from '../../../../supervisor/core/selection/index.js';
+import type { Finding } from '../../../../supervisor/ports/index.js';
 import { policyNamed, RANGES_SETTING, storedRanges, valuesOf } from '../../admin/index.js';
 import { newerSchemas, placesOf } from '../../topic/index.js';
 import { type Entry, type Facts, left, type SubscriptionFacts } from './facts.js';

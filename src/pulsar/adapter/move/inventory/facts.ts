@@ -1,6 +1,6 @@
 /** What the brokers report about the two ends of a move, and the form in which the inventory gives each thing a fate. */
-import type { InventoryItem } from '../../../../core/inventory/index.js';
-import type { InventoryKind, Move } from '../../../../core/selection/index.js';
+import type { InventoryItem } from '../../../../supervisor/core/inventory/index.js';
+import type { InventoryKind, Move } from '../../../../supervisor/core/selection/index.js';
 import type { Policy, PolicyCall, TopicPolicies, Values } from '../../admin/index.js';
 import type { TopicSchema } from '../../protocol/index.js';
 

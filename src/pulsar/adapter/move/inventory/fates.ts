@@ -1,5 +1,5 @@
 /** Gives everything that the source of a move has a fate. */
-import { type InventoryItem, isAccepted } from '../../../../core/inventory/index.js';
+import { type InventoryItem, isAccepted } from '../../../../supervisor/core/inventory/index.js';
 import { propertyEntries, rightEntries, scalingEntries, unknownEntries } from './attributes.js';
 import { producerEntries, retryEntries, schemaEntries, subscriptionEntries } from './clients.js';
 import type { Entry, Facts } from './facts.js';

@@ -1,7 +1,8 @@
 /** The inventory of a move that has begun: carries what is due, reads it back, and tells what is left behind. */
-import { describeItem, type InventoryItem } from '../../../../core/inventory/index.js';
-import { type Moves, namespaceOf, type Selection } from '../../../../core/selection/index.js';
+
 import { sharedAbortController, systemClock, timeOfDay } from '../../../../platform/index.js';
+import { describeItem, type InventoryItem } from '../../../../supervisor/core/inventory/index.js';
+import { type Moves, namespaceOf, type Selection } from '../../../../supervisor/core/selection/index.js';
 import { PollTurns, type Values, valuesOf } from '../../admin/index.js';
 import type { AuditedCluster } from '../../connection/index.js';
 import { deletingLimits } from '../../source/index.js';

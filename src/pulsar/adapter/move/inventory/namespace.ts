@@ -1,6 +1,7 @@
 /** Creates the namespace of a destination, or takes over one that the operator has created for the move. */
-import { type Moves, namespaceOf } from '../../../../core/selection/index.js';
+
 import { ConcurrencyLimit, RETRY, retry } from '../../../../platform/index.js';
+import { type Moves, namespaceOf } from '../../../../supervisor/core/selection/index.js';
 import { namespacePath, type PulsarAdmin, type Values, valuesOf } from '../../admin/index.js';
 import { labelOf, required } from '../../topic/index.js';
 import { listTopics } from '../topics.js';

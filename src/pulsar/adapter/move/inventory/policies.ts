@@ -1,5 +1,5 @@
 /** The fates of the policies that apply to a source. A policy of a topic overrides that of its namespace, and that the broker's. */
-import type { InventoryKind } from '../../../../core/selection/index.js';
+import type { InventoryKind } from '../../../../supervisor/core/selection/index.js';
 import {
   POLICIES,
   type Policy,

@@ -1,5 +1,5 @@
 /** Adds the inventory to the ports of a cut-over. */
-import type { CutoverPorts } from '../../../../ports/index.js';
+import type { CutoverPorts } from '../../../../supervisor/ports/index.js';
 import type { Begun } from '../record.js';
 import type { MoveInventory } from './move-inventory.js';
 

@@ -1,8 +1,8 @@
 /** Asks the brokers for the facts of an inventory. Changes nothing, and rejects if a cluster does not answer. */
 
-import { isApplicationSubscription } from '../../../../core/inventory/index.js';
-import { namespaceOf } from '../../../../core/selection/index.js';
 import { isAfter, parseEntry } from '../../../../modules/entry/index.js';
+import { isApplicationSubscription } from '../../../../supervisor/core/inventory/index.js';
+import { namespaceOf } from '../../../../supervisor/core/selection/index.js';
 import type { Policy } from '../../admin/index.js';
 import {
   type AdminResult,

@@ -5,7 +5,7 @@ import {
   moveOf,
   retryTopicNames,
   sharedDeadLetterTopic,
-} from '../../../../core/selection/index.js';
+} from '../../../../supervisor/core/selection/index.js';
 import type { RetryTopic, SubscriptionFacts } from './facts.js';
 
 /** `topics` are those of the source's namespace. */

@@ -1,5 +1,5 @@
 /** The part of the comparison with a standby that finds why it could refuse clients that the active cluster accepts. */
-import { matches } from '../../../../core/selection/index.js';
+import { matches } from '../../../../supervisor/core/selection/index.js';
 import { policyNamed, valuesOf } from '../../admin/index.js';
 import { newerSchemas, placesOf } from '../../topic/index.js';
 import { contains, describeValue, rightsOf, unknownMembers } from './attributes.js';

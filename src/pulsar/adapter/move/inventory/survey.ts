@@ -1,13 +1,13 @@
 /** Keeps the facts of one move. The clients are read each time. The attributes take a request each, and are read again when they are old. */
 
+import { systemClock } from '../../../../platform/index.js';
 import {
   configuredMove,
   type Moves,
   namespaceOf,
   type Selection,
   standbysOf,
-} from '../../../../core/selection/index.js';
-import { systemClock } from '../../../../platform/index.js';
+} from '../../../../supervisor/core/selection/index.js';
 import type { Policy, PulsarAdmin } from '../../admin/index.js';
 import { scopesOf, TimedCache, withScopes } from '../../admin/index.js';
 import { RequestError, storeOf } from '../../topic/index.js';

@@ -1,9 +1,9 @@
 /** Takes the inventory of a running move from time to time, so that the status shows what is left behind. */
 
-import type { Condition } from '../../../../core/health/index.js';
-import { describeItem, type InventoryItem, isAccepted } from '../../../../core/inventory/index.js';
 import { messageOf } from '../../../../modules/errors.js';
 import { sharedAbortController, sleepOrAbort, systemClock } from '../../../../platform/index.js';
+import type { Condition } from '../../../../supervisor/core/health/index.js';
+import { describeItem, type InventoryItem, isAccepted } from '../../../../supervisor/core/inventory/index.js';
 import type { Facts } from './facts.js';
 
 export const WATCH_MS = 60_000;

@@ -1,6 +1,6 @@
 /** The subscriptions of a classic topic, as a cut-over uses them. No call asks for the statistics of the whole topic. */
 import { allEnded } from '../../../../platform/index.js';
-import type { HeldSubscription, TopicPositions } from '../../../../ports/private/index.js';
+import type { HeldSubscription, TopicPositions } from '../../../../supervisor/ports/private/index.js';
 import { persistentPath } from '../../admin/index.js';
 import { required } from '../../topic/index.js';
 import { acknowledgeOn } from '../acknowledge.js';

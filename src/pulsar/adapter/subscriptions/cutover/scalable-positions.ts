@@ -1,7 +1,7 @@
 /** The subscriptions of a scalable topic, as a cut-over uses them. Brokers do not show the cursors of its segments. */
 import type { SourcePosition } from '../../../../modules/entry/index.js';
 import { allEnded } from '../../../../platform/index.js';
-import type { Backlogs, CountedTopic, Ledgers, OpenBacklog } from '../../../../ports/private/index.js';
+import type { Backlogs, CountedTopic, Ledgers, OpenBacklog } from '../../../../supervisor/ports/private/index.js';
 import { isClassic } from '../../admin/index.js';
 import { PartitionLocks, type PositionOptions } from '../partition-locks.js';
 import { completeSubscriptions } from '../segments.js';

@@ -1,5 +1,6 @@
 /** Finds out why a long backlog is smaller on the standby, without reading all of it. */
 
+import type { SourcePosition } from '../../../../modules/entry/index.js';
 import {
   commonRanges,
   type PositionRanges,
@@ -7,8 +8,7 @@ import {
   runsIn,
   unionOf,
   withoutRanges,
-} from '../../../../core/subscriptions/index.js';
-import type { SourcePosition } from '../../../../modules/entry/index.js';
+} from '../../../../supervisor/core/subscriptions/index.js';
 import { type ClassicSide, entriesIn, isMeantFor, openOn, type Reading, readRanges, sample } from '../sync/twins.js';
 
 /** A part of the source's backlog with at most this number of entries is read. */

@@ -3,15 +3,6 @@
  * standby. Unlike a dry run, it reads only the beginning of both backlogs.
  */
 
-import type { FailoverEffect } from '../../../../core/health/index.js';
-import { isMoveOrigin } from '../../../../core/recovery-point/index.js';
-import {
-  commonRanges,
-  type Identity,
-  type PositionRanges,
-  rangeAt,
-  withoutRanges,
-} from '../../../../core/subscriptions/index.js';
 import {
   formatSourcePosition,
   hasReached,
@@ -19,6 +10,15 @@ import {
   later,
   type SourcePosition,
 } from '../../../../modules/entry/index.js';
+import type { FailoverEffect } from '../../../../supervisor/core/health/index.js';
+import { isMoveOrigin } from '../../../../supervisor/core/recovery-point/index.js';
+import {
+  commonRanges,
+  type Identity,
+  type PositionRanges,
+  rangeAt,
+  withoutRanges,
+} from '../../../../supervisor/core/subscriptions/index.js';
 import {
   allBefore,
   allOf,

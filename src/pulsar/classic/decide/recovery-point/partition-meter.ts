@@ -1,14 +1,14 @@
 /** Measures the entries of one partition that Pulsar's replicator has not sent to one cluster. Times are since the epoch. */
 
-import { isMoveOrigin } from '../../../../core/recovery-point/index.js';
+import { hasReached, isAfter, type SourcePosition } from '../../../../modules/entry/index.js';
+import { isMoveOrigin } from '../../../../supervisor/core/recovery-point/index.js';
 import {
   openRuns,
   type PositionRanges,
   rangeAt,
   unionOf,
   withoutRanges,
-} from '../../../../core/subscriptions/index.js';
-import { hasReached, isAfter, type SourcePosition } from '../../../../modules/entry/index.js';
+} from '../../../../supervisor/core/subscriptions/index.js';
 import { allOf, entriesIn, isMeantFor, type Reading, readRanges } from '../sync/twins.js';
 
 export interface MeteredPartition {

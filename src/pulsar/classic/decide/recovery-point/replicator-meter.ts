@@ -6,7 +6,7 @@ import {
   type DirectionLag,
   type LastKnown,
   messagesText,
-} from '../../../../core/health/index.js';
+} from '../../../../supervisor/core/health/index.js';
 import { type Amount, added, type MeteredPartition, NOTHING, PartitionMeter } from './partition-meter.js';
 import type { StallReason } from './stall-reason.js';
 

@@ -1,7 +1,7 @@
 /** What can follow from sending a missing message, beside its delivery. A harmful consequence needs a person's confirmation. */
 
-import { rangeAt } from '../../../../core/subscriptions/index.js';
 import type { Codecs } from '../../../../modules/entry/index.js';
+import { rangeAt } from '../../../../supervisor/core/subscriptions/index.js';
 import type { Original } from './missing-entries.js';
 import { mayHaveKey } from './missing-messages.js';
 import type { RepairFacts, SchemaStanding } from './refusals.js';

@@ -2,8 +2,15 @@
  * The messages without a copy that the destination may have had and deleted. A repair sends them only if an operator names their
  * period, because consumers can get them a second time.
  */
-import { appendRange, type Range, rangeAt, rangeOfEntry, unionOf } from '../../../../core/subscriptions/index.js';
+
 import { hasReached, type SourcePosition } from '../../../../modules/entry/index.js';
+import {
+  appendRange,
+  type Range,
+  rangeAt,
+  rangeOfEntry,
+  unionOf,
+} from '../../../../supervisor/core/subscriptions/index.js';
 
 /** Publish times in milliseconds since the epoch. Both are whole seconds, and the period includes both of these seconds. */
 export interface Period {

@@ -1,6 +1,7 @@
 /** The entries of one partition that a repair has to send. Only their positions are kept, so their size does not matter. */
 
-import type { StoredEntry } from '../../../../core/replication/index.js';
+import { type Entry, hasReached, parseEntry, type SourcePosition } from '../../../../modules/entry/index.js';
+import type { StoredEntry } from '../../../../supervisor/core/replication/index.js';
 import {
   appendRange,
   type Range,
@@ -8,8 +9,7 @@ import {
   rangeOfEntry,
   unionOf,
   withoutRanges,
-} from '../../../../core/subscriptions/index.js';
-import { type Entry, hasReached, parseEntry, type SourcePosition } from '../../../../modules/entry/index.js';
+} from '../../../../supervisor/core/subscriptions/index.js';
 
 export interface Original {
   readonly position: SourcePosition;

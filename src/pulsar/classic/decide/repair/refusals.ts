@@ -1,8 +1,9 @@
 /** The cases in which a repair would harm the destination, or store a message twice. Each function returns its reason for an operator. */
-import { type BacklogSize, GIVE_WAY_AT } from '../../../../core/comparison/index.js';
-import type { PositionRanges } from '../../../../core/subscriptions/index.js';
+
 import type { Codecs, Entry } from '../../../../modules/entry/index.js';
 import type { Segment } from '../../../../modules/layout/index.js';
+import { type BacklogSize, GIVE_WAY_AT } from '../../../../supervisor/core/comparison/index.js';
+import type { PositionRanges } from '../../../../supervisor/core/subscriptions/index.js';
 import { mayHaveKey } from './missing-messages.js';
 
 /** One partition on both clusters. */

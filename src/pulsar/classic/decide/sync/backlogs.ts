@@ -1,6 +1,14 @@
 /** Finds the messages that are open on the source, and that consumers would not get on the destination. */
 
 import {
+  earliest,
+  hasReached,
+  isAfter,
+  isSameEntry,
+  type SegmentPlace,
+  type SourcePosition,
+} from '../../../../modules/entry/index.js';
+import {
   BacklogSet,
   commonRanges,
   type Identity,
@@ -10,15 +18,7 @@ import {
   rangeOfEntry,
   unionOf,
   withoutRanges,
-} from '../../../../core/subscriptions/index.js';
-import {
-  earliest,
-  hasReached,
-  isAfter,
-  isSameEntry,
-  type SegmentPlace,
-  type SourcePosition,
-} from '../../../../modules/entry/index.js';
+} from '../../../../supervisor/core/subscriptions/index.js';
 import type { RepairedOnStandby } from './repaired-copies.js';
 import {
   allBefore,

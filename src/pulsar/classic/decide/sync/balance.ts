@@ -1,7 +1,12 @@
 /** Counts what one partition of a standby keeps beyond the backlog of the source. It needs no cause, and reads nothing. */
 
-import { commonRanges, type PositionRanges, runsIn, withoutRanges } from '../../../../core/subscriptions/index.js';
 import { isAfter, lowestPosition, type SourcePosition } from '../../../../modules/entry/index.js';
+import {
+  commonRanges,
+  type PositionRanges,
+  runsIn,
+  withoutRanges,
+} from '../../../../supervisor/core/subscriptions/index.js';
 import type { StandbyPass } from './pass.js';
 import { type ClassicSide, type ClassicSource, entriesIn, openOn } from './twins.js';
 

@@ -1,5 +1,5 @@
 /** Whether others than this process have moved the cursor of one subscription in one partition. It is kept only in memory. */
-import { type PositionRanges, unionOf, withoutRanges } from '../../../../core/subscriptions/index.js';
+import { type PositionRanges, unionOf, withoutRanges } from '../../../../supervisor/core/subscriptions/index.js';
 import { allOf, type ClassicSide, entriesIn, keepsLedgers } from './twins.js';
 
 export interface CursorReading extends ClassicSide {

@@ -5,8 +5,6 @@
  * A message that the replicator has dropped looks the same, so `deleted` is only a presumption until `receipts.ts` has checked it.
  */
 
-import type { BacklogSet, Identity } from '../../../../core/subscriptions/index.js';
-import { commonRanges } from '../../../../core/subscriptions/index.js';
 import {
   earliest,
   hasReached,
@@ -15,6 +13,8 @@ import {
   lowestPosition,
   type SourcePosition,
 } from '../../../../modules/entry/index.js';
+import type { BacklogSet, Identity } from '../../../../supervisor/core/subscriptions/index.js';
+import { commonRanges } from '../../../../supervisor/core/subscriptions/index.js';
 import { firstOpenOf } from './backlogs.js';
 import { RepairedOnSource } from './repaired-copies.js';
 import { allOf, type ClassicSource, DISORDER_MS, entriesIn, openOn, type Reading, sample } from './twins.js';

@@ -6,7 +6,8 @@
  * and only at the acknowledged positions that no copy has named.
  */
 
-import { continuity } from '../../../../core/replication/index.js';
+import { hasReached, isAfter, isRepaired, later, type SourcePosition } from '../../../../modules/entry/index.js';
+import { continuity } from '../../../../supervisor/core/replication/index.js';
 import {
   appendRange,
   commonRanges,
@@ -19,8 +20,7 @@ import {
   rangeOfEntry,
   unionOf,
   withoutRanges,
-} from '../../../../core/subscriptions/index.js';
-import { hasReached, isAfter, isRepaired, later, type SourcePosition } from '../../../../modules/entry/index.js';
+} from '../../../../supervisor/core/subscriptions/index.js';
 import { DeletedCopies } from './deleted-copies.js';
 import { LedgerSamples } from './ledger-samples.js';
 import {

@@ -3,8 +3,8 @@
  * ledgers, and the standby stores their copies after the old ones. So one original vouches for all later copies from its ledger.
  */
 
-import { rangeOfEntry, unionOf } from '../../../../core/subscriptions/index.js';
 import { earliest, entryKey, hasReached, later, type SourcePosition } from '../../../../modules/entry/index.js';
+import { rangeOfEntry, unionOf } from '../../../../supervisor/core/subscriptions/index.js';
 import { type ClassicSide, type Reading, readRanges, type Sampled } from './twins.js';
 
 /** `gone`: the source has another entry at that position. `unknown`: it has delivered none. */

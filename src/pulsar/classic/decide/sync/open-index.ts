@@ -1,8 +1,8 @@
 /** Says in which stretches of a standby the unacknowledged twins of some originals are, so that a pass reads only those again. */
 
-import type { Bounds, Identity } from '../../../../core/subscriptions/index.js';
-import { type PositionRanges, rangeAt, unionOf } from '../../../../core/subscriptions/index.js';
 import { earliest, later, positionBefore, type SourcePosition } from '../../../../modules/entry/index.js';
+import type { Bounds, Identity } from '../../../../supervisor/core/subscriptions/index.js';
+import { type PositionRanges, rangeAt, unionOf } from '../../../../supervisor/core/subscriptions/index.js';
 
 interface Stretch {
   readonly first: SourcePosition;

@@ -3,7 +3,8 @@
  * the earlier ones whose twins the source has just acknowledged. An entry that is left out can only be redelivered.
  */
 
-import type { Identity } from '../../../../core/subscriptions/index.js';
+import { type Entry, hasReached, isAfter, later, type SourcePosition } from '../../../../modules/entry/index.js';
+import type { Identity } from '../../../../supervisor/core/subscriptions/index.js';
 import {
   appendRange,
   commonRanges,
@@ -13,8 +14,7 @@ import {
   rangeOfEntry,
   unionOf,
   withoutRanges,
-} from '../../../../core/subscriptions/index.js';
-import { type Entry, hasReached, isAfter, later, type SourcePosition } from '../../../../modules/entry/index.js';
+} from '../../../../supervisor/core/subscriptions/index.js';
 import type { TwinEvidence, TwinState } from './evidence.js';
 import { OpenIndex } from './open-index.js';
 import { RepairedOnStandby } from './repaired-copies.js';

@@ -1,6 +1,6 @@
 /** Decides whether the quotas of a standby block producers. A role that may only consume sees their limits, but not their policies. */
-import type { AuditBacklog } from '../../../../core/comparison/index.js';
-import type { Fact } from '../../../../core/subscriptions/index.js';
+import type { AuditBacklog } from '../../../../supervisor/core/comparison/index.js';
+import type { Fact } from '../../../../supervisor/core/subscriptions/index.js';
 
 /** For the quota by size and the quota by age: `no` if it only evicts. */
 export interface QuotaPolicies {

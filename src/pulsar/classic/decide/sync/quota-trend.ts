@@ -1,5 +1,5 @@
 /** Decides when the backlog of a standby is reported as a threat to its quota. A report comes earlier than any message is given up. */
-import { type AuditBacklog, GIVE_WAY_AT } from '../../../../core/comparison/index.js';
+import { type AuditBacklog, GIVE_WAY_AT } from '../../../../supervisor/core/comparison/index.js';
 
 /** The fraction of a quota that the fullest partition has used at one time. */
 export interface QuotaSample {

@@ -4,7 +4,6 @@
  * This finds the messages for which the cursor proves nothing: they are older than the cursor, or the broker has counted too few sends.
  */
 
-import { type PositionRanges, prefixOf, withoutRanges } from '../../../../core/subscriptions/index.js';
 import {
   isAfter,
   later,
@@ -12,6 +11,7 @@ import {
   positionBefore,
   type SourcePosition,
 } from '../../../../modules/entry/index.js';
+import { type PositionRanges, prefixOf, withoutRanges } from '../../../../supervisor/core/subscriptions/index.js';
 import { upTo } from './balance.js';
 import { isLoadedSince } from './cursor-history.js';
 import { allBefore, type ClassicSide, entriesIn, isMeantFor, type Reading, readRanges } from './twins.js';

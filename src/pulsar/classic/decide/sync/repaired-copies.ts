@@ -3,6 +3,7 @@
  * partition instead. This finds such copies in a backlog, where a conclusion from the order would be wrong.
  */
 
+import { hasReached, isRepaired, later, type SourcePosition } from '../../../../modules/entry/index.js';
 import {
   appendRange,
   BacklogSet,
@@ -13,8 +14,7 @@ import {
   rangeOfEntry,
   unionOf,
   withoutRanges,
-} from '../../../../core/subscriptions/index.js';
-import { hasReached, isRepaired, later, type SourcePosition } from '../../../../modules/entry/index.js';
+} from '../../../../supervisor/core/subscriptions/index.js';
 import { OpenIndex } from './open-index.js';
 import { allBefore, type ClassicSide, openOn, type Reading, readRanges } from './twins.js';
 

@@ -2,7 +2,7 @@
  * The stored roles of one subscription of a classic topic. Each standby stores its role with its subscription, so that neither a
  * restart nor a second process changes it.
  */
-import type { Claim, Stop } from '../../../../core/subscriptions/index.js';
+import type { Claim, Stop } from '../../../../supervisor/core/subscriptions/index.js';
 import { type CursorReading, isLoadedSince } from './cursor-history.js';
 import type { Usage } from './usage.js';
 

@@ -1,8 +1,8 @@
 /** Finds where a new mirror begins, so that the follower need not read the messages that the clusters only retain. */
 
-import type { BacklogSize } from '../../../../core/comparison/index.js';
-import { type PositionRanges, prefixOf, withoutRanges } from '../../../../core/subscriptions/index.js';
 import { earliest, hasReached, positionBefore, type SourcePosition } from '../../../../modules/entry/index.js';
+import type { BacklogSize } from '../../../../supervisor/core/comparison/index.js';
+import { type PositionRanges, prefixOf, withoutRanges } from '../../../../supervisor/core/subscriptions/index.js';
 import { firstOpenOf } from './backlogs.js';
 import { upTo } from './balance.js';
 import {

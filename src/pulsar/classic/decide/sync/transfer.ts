@@ -3,7 +3,8 @@
  * that is kept here only saves reads.
  */
 
-import type { Acknowledgement } from '../../../../core/subscriptions/index.js';
+import { hasReached, isAfter, later, type SourcePosition } from '../../../../modules/entry/index.js';
+import type { Acknowledgement } from '../../../../supervisor/core/subscriptions/index.js';
 import {
   commonRanges,
   openRuns,
@@ -15,8 +16,7 @@ import {
   SegmentPlan,
   unionOf,
   withoutRanges,
-} from '../../../../core/subscriptions/index.js';
-import { hasReached, isAfter, later, type SourcePosition } from '../../../../modules/entry/index.js';
+} from '../../../../supervisor/core/subscriptions/index.js';
 import { hasPassedOpen } from './backlogs.js';
 import { type Cut, cutOf, surplusOf } from './balance.js';
 import { TwinEvidence } from './evidence.js';

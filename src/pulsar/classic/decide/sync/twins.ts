@@ -3,19 +3,7 @@
  * identity, in whichever cluster they were first stored. The procedures of this kind are generators: each yields the reads that it
  * needs, and continues when the runtime has made them.
  */
-import { originOf } from '../../../../core/comparison/index.js';
-import type { Fact, StoredEntry } from '../../../../core/replication/index.js';
-import type { Identity } from '../../../../core/subscriptions/index.js';
-import {
-  allButLast,
-  countEntries,
-  type PositionRanges,
-  prefixOf,
-  rangeAt,
-  rangeOfEntry,
-  runsIn,
-  withoutRanges,
-} from '../../../../core/subscriptions/index.js';
+
 import {
   type Entry,
   hasReached,
@@ -26,6 +14,19 @@ import {
   positionBefore,
   type SourcePosition,
 } from '../../../../modules/entry/index.js';
+import { originOf } from '../../../../supervisor/core/comparison/index.js';
+import type { Fact, StoredEntry } from '../../../../supervisor/core/replication/index.js';
+import type { Identity } from '../../../../supervisor/core/subscriptions/index.js';
+import {
+  allButLast,
+  countEntries,
+  type PositionRanges,
+  prefixOf,
+  rangeAt,
+  rangeOfEntry,
+  runsIn,
+  withoutRanges,
+} from '../../../../supervisor/core/subscriptions/index.js';
 
 /** Positions that are stored with a subscription, because its cursor does not show them. */
 export interface Marks {

@@ -1,5 +1,11 @@
 /** All that a process knows about one subscription on one cluster: the facts for the rule, and the roles that its partitions store. */
-import { type Claim, type ClusterFacts, type Fact, isUsed, type Stop } from '../../../../core/subscriptions/index.js';
+import {
+  type Claim,
+  type ClusterFacts,
+  type Fact,
+  isUsed,
+  type Stop,
+} from '../../../../supervisor/core/subscriptions/index.js';
 import { CursorHistory, type CursorReading } from './cursor-history.js';
 import type { SendCount } from './receipts.js';
 import {

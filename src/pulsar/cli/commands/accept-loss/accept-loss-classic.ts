@@ -1,11 +1,11 @@
 /** `accept-loss` of the classic topics that have an audit or its findings, or whose mirrors have given messages up. */
 
-import { messagesIn } from '../../../../core/comparison/index.js';
-import { givenUpCondition } from '../../../../core/health/index.js';
-import { classicSettingsFor } from '../../../../core/selection/index.js';
 import { messageOf } from '../../../../modules/errors.js';
 import { systemClock } from '../../../../platform/index.js';
-import type { AuditStore } from '../../../../ports/index.js';
+import { messagesIn } from '../../../../supervisor/core/comparison/index.js';
+import { givenUpCondition } from '../../../../supervisor/core/health/index.js';
+import { classicSettingsFor } from '../../../../supervisor/core/selection/index.js';
+import type { AuditStore } from '../../../../supervisor/ports/index.js';
 import type { AcceptableLoss } from '../../../adapter/state/index.js';
 import { AuditedGaps } from '../../../classic/repair/index.js';
 import { classicNames } from '../../../classic/topics/index.js';

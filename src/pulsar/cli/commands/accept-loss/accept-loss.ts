@@ -1,6 +1,6 @@
 /** The command `accept-loss`. The state topic stores what was accepted, so that also holds after restarts. */
-import { lossText, stepBackText } from '../../../../core/health/index.js';
-import { acceptLosses } from '../../../../runtime/index.js';
+import { lossText, stepBackText } from '../../../../supervisor/core/health/index.js';
+import { acceptLosses } from '../../../../supervisor/runtime/index.js';
 import type { Direction, Operator } from '../../operate/operator.js';
 
 export async function acceptLoss(operator: Operator, directions: readonly Direction[]): Promise<'done' | 'unchanged'> {

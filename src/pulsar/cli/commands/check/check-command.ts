@@ -1,8 +1,8 @@
 /** The command `check`. */
 
-import { problemsOfFindings } from '../../../../core/health/index.js';
-import { isPattern, namespaceOf } from '../../../../core/selection/index.js';
-import { coverageOfCheck } from '../../../../runtime/operations/index.js';
+import { problemsOfFindings } from '../../../../supervisor/core/health/index.js';
+import { isPattern, namespaceOf } from '../../../../supervisor/core/selection/index.js';
+import { coverageOfCheck } from '../../../../supervisor/runtime/operations/index.js';
 import { isRetentionAdvice } from '../../../adapter/classic/index.js';
 import type { PulsarConnection } from '../../../adapter/cluster/index.js';
 import type { Call } from '../../arguments.js';

@@ -1,4 +1,4 @@
-import type { Finding } from '../../../../ports/index.js';
+import type { Finding } from '../../../../supervisor/ports/index.js';
 
 /** Groups findings that describe the same problem. Faults come last, so that they stay visible in a terminal. */
 export function summaryOf<F extends Finding>(findings: readonly F[], maxPlaces = 10): readonly F[] {

@@ -1,6 +1,6 @@
 /** The whole plan of one move as text, and the last line of `check`. */
-import { describeItem, type InventoryItem, stopsCutover } from '../../../../core/inventory/index.js';
-import type { PlannedMove } from '../../../../ports/index.js';
+import { describeItem, type InventoryItem, stopsCutover } from '../../../../supervisor/core/inventory/index.js';
+import type { PlannedMove } from '../../../../supervisor/ports/index.js';
 import { plural } from '../../status/index.js';
 
 export function titleOf({

@@ -1,8 +1,8 @@
 /** Limits the result of `check` to the topics that the call names. */
-import { isFault } from '../../../../core/health/index.js';
-import { namespaceOf } from '../../../../core/selection/index.js';
-import type { PlacedFinding } from '../../../../ports/index.js';
-import type { CheckResult } from '../../../../runtime/operations/index.js';
+import { isFault } from '../../../../supervisor/core/health/index.js';
+import { namespaceOf } from '../../../../supervisor/core/selection/index.js';
+import type { PlacedFinding } from '../../../../supervisor/ports/index.js';
+import type { CheckResult } from '../../../../supervisor/runtime/operations/index.js';
 import type { Call } from '../../arguments.js';
 import { namedAmong, otherTopics } from '../../targets.js';
 

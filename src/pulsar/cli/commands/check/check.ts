@@ -1,6 +1,6 @@
 /** Checks the configured clusters through the library. */
 
-import { type CheckResult, check as checkSelection } from '../../../../runtime/operations/index.js';
+import { type CheckResult, check as checkSelection } from '../../../../supervisor/runtime/operations/index.js';
 import { allOperations, type PulsarConnection } from '../../../adapter/cluster/index.js';
 import { classicJob } from '../../../classic/index.js';
 import type { Config } from '../../config/index.js';

@@ -5,10 +5,10 @@ import {
   type InventoryItem,
   refusingClients,
   stopsCutover,
-} from '../../../../core/inventory/index.js';
-import { namespaceOf } from '../../../../core/selection/index.js';
-import type { PlacedFinding, PlannedMove } from '../../../../ports/index.js';
-import { listed } from '../../../../runtime/index.js';
+} from '../../../../supervisor/core/inventory/index.js';
+import { namespaceOf } from '../../../../supervisor/core/selection/index.js';
+import type { PlacedFinding, PlannedMove } from '../../../../supervisor/ports/index.js';
+import { listed } from '../../../../supervisor/runtime/index.js';
 import { oneLine } from '../../jobs.js';
 import { grouped, plural, printable } from '../../status/index.js';
 import { summaryOf } from './check-findings.js';

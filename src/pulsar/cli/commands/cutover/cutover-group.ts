@@ -1,5 +1,6 @@
 /** Finds the topics that one call of `cutover` takes, and opens their moves. */
 
+import { messageOf } from '../../../../modules/errors.js';
 import {
   configuredMove,
   isPattern,
@@ -7,10 +8,9 @@ import {
   movedNamespaces,
   moveOf,
   namespaceOf,
-} from '../../../../core/selection/index.js';
-import { messageOf } from '../../../../modules/errors.js';
-import type { GroupMember } from '../../../../ports/private/index.js';
-import { isUnfinished, listed, onAll } from '../../../../runtime/index.js';
+} from '../../../../supervisor/core/selection/index.js';
+import type { GroupMember } from '../../../../supervisor/ports/private/index.js';
+import { isUnfinished, listed, onAll } from '../../../../supervisor/runtime/index.js';
 import {
   groupMember,
   isConfiguredMove,

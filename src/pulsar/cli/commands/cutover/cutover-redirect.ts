@@ -1,6 +1,6 @@
 /** Lets `cutover` end a redirection that version 0.3.0 has left unfinished. */
 
-import { namespaceOf } from '../../../../core/selection/index.js';
+import { namespaceOf } from '../../../../supervisor/core/selection/index.js';
 import { unfinishedRedirection } from '../../../adapter/cluster/index.js';
 import type { Session } from '../../operate/session.js';
 import { namedAmong } from '../../targets.js';

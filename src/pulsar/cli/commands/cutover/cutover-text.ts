@@ -1,9 +1,9 @@
 /** Prints the result of `cutover`: for each topic, or once for the whole group. */
 
-import { isFault } from '../../../../core/health/index.js';
-import { leftBehindLines, withoutItems } from '../../../../core/inventory/index.js';
-import type { CutoverRecord } from '../../../../ports/index.js';
-import { listed, type MemberResult, restartAdvice } from '../../../../runtime/index.js';
+import { isFault } from '../../../../supervisor/core/health/index.js';
+import { leftBehindLines, withoutItems } from '../../../../supervisor/core/inventory/index.js';
+import type { CutoverRecord } from '../../../../supervisor/ports/index.js';
+import { listed, type MemberResult, restartAdvice } from '../../../../supervisor/runtime/index.js';
 import { checkMoves, PulsarConnection } from '../../../adapter/cluster/index.js';
 import { type Brief, oneLine, type Result } from '../../jobs.js';
 import type { Operator } from '../../operate/operator.js';

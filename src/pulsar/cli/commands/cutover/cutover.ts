@@ -2,7 +2,13 @@
 import { once } from 'node:events';
 import { messageOf } from '../../../../modules/errors.js';
 import { defaultCodecs, getOrCreate, sharedAbortController } from '../../../../platform/index.js';
-import { cutOverGroup, GroupFailure, type GroupOptions, onAll, undoGroup } from '../../../../runtime/index.js';
+import {
+  cutOverGroup,
+  GroupFailure,
+  type GroupOptions,
+  onAll,
+  undoGroup,
+} from '../../../../supervisor/runtime/index.js';
 import type { Invocation } from '../../invocation.js';
 import { type Job, NotApplicable, oneLine, runJobs } from '../../jobs.js';
 import { HOW_MOVES_BEGIN } from '../../operate/not-begun.js';

@@ -1,16 +1,16 @@
 /** `end` of the classic topics that Pulsar's own replicator copies. */
 
-import { entriesText } from '../../../../core/health/index.js';
+import { messageOf } from '../../../../modules/errors.js';
+import { ConcurrencyLimit, systemClock } from '../../../../platform/index.js';
+import { entriesText } from '../../../../supervisor/core/health/index.js';
 import {
   type ClassicTopicSettings,
   classicSettingsFor,
   coverOf,
   isPattern,
   namespaceOf,
-} from '../../../../core/selection/index.js';
-import { messageOf } from '../../../../modules/errors.js';
-import { ConcurrencyLimit, systemClock } from '../../../../platform/index.js';
-import { STILL_SELECTED } from '../../../../runtime/operations/index.js';
+} from '../../../../supervisor/core/selection/index.js';
+import { STILL_SELECTED } from '../../../../supervisor/runtime/operations/index.js';
 import {
   type ClassicEndStep,
   type ClassicRemains,

@@ -1,7 +1,7 @@
 /** The command `end`. */
 
 import { systemClock } from '../../../../platform/index.js';
-import { endTopic, unselectedAmong } from '../../../../runtime/operations/index.js';
+import { endTopic, unselectedAmong } from '../../../../supervisor/runtime/operations/index.js';
 import { MoveRecords } from '../../../adapter/cluster/index.js';
 import { readAuditRecord } from '../../../classic/verify/index.js';
 import { followsPolicies } from '../../config/index.js';

@@ -1,5 +1,5 @@
 /** The command `reset`. */
-import { resetDirection } from '../../../../runtime/operations/index.js';
+import { resetDirection } from '../../../../supervisor/runtime/operations/index.js';
 import { dropping } from '../../operate/backlog.js';
 import type { Direction, Operator } from '../../operate/operator.js';
 

@@ -1,6 +1,6 @@
 /** `resync` for one subscription of a scalable topic. */
 
-import { resyncSubscription } from '../../../../runtime/index.js';
+import { resyncSubscription } from '../../../../supervisor/runtime/index.js';
 import { pulsarSubscriptions } from '../../../adapter/index.js';
 import { clustersOf } from '../../config/index.js';
 import type { Job, Report } from '../../jobs.js';

@@ -1,9 +1,9 @@
 /** Turns the events of the supervisor into lines of the log. */
 
-import { type ProblemPlace, problemPlaceText, stepBackText } from '../../../../core/health/index.js';
-import { RESTORED_REMOTE } from '../../../../core/replication/index.js';
 import { messageOf } from '../../../../modules/errors.js';
-import type { DirectionPlace, ReplicatorEvent, SupervisorEvent } from '../../../../runtime/index.js';
+import { type ProblemPlace, problemPlaceText, stepBackText } from '../../../../supervisor/core/health/index.js';
+import { RESTORED_REMOTE } from '../../../../supervisor/core/replication/index.js';
+import type { DirectionPlace, ReplicatorEvent, SupervisorEvent } from '../../../../supervisor/runtime/index.js';
 import type { CommandNotice } from '../../operator-requests.js';
 import type { LogFields } from '../../output.js';
 import { duration, remedyText } from '../../status/index.js';

@@ -1,10 +1,10 @@
 /** Runs the supervisor on the configured clusters, logs its events, and shows its status to operators. */
 
-import type { Condition } from '../../../../core/health/index.js';
-import { type GivenSettings, matches } from '../../../../core/selection/index.js';
 import { systemClock } from '../../../../platform/index.js';
-import type { Supervisor, SupervisorSettings, TopicPage } from '../../../../runtime/index.js';
-import { createSupervisor } from '../../../../runtime/supervisor/index.js';
+import type { Condition } from '../../../../supervisor/core/health/index.js';
+import { type GivenSettings, matches } from '../../../../supervisor/core/selection/index.js';
+import type { Supervisor, SupervisorSettings, TopicPage } from '../../../../supervisor/runtime/index.js';
+import { createSupervisor } from '../../../../supervisor/runtime/supervisor/index.js';
 import { supervisedCluster } from '../../../adapter/cluster/index.js';
 import type { Cluster } from '../../cluster.js';
 import { type Config, changeOf } from '../../config/index.js';

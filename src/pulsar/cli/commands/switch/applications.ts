@@ -1,8 +1,8 @@
 /** Says in a dry run whether the topics work on the standby. A difference may be intended, so it does not fail the command. */
 
-import { topicsText } from '../../../../core/health/index.js';
 import { messageOf } from '../../../../modules/errors.js';
 import { ConcurrencyLimit, getOrCreate } from '../../../../platform/index.js';
+import { topicsText } from '../../../../supervisor/core/health/index.js';
 import { type StandbyGap, standbyComparison } from '../../../adapter/cluster/index.js';
 import type { ClassicMove } from '../../classic-subscriptions.js';
 import type { Result } from '../../jobs.js';

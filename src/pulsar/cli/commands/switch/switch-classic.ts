@@ -1,8 +1,8 @@
 /** `switch` for the classic topics that Pulsar's own replicator copies. It needs neither `run` nor the state of isthmus. */
 
-import { coverOf, subscriptionsFor } from '../../../../core/selection/index.js';
-import { replicatedSubscriptionText } from '../../../../core/subscriptions/index.js';
 import { orUndefined, RETRY, retry } from '../../../../platform/index.js';
+import { coverOf, subscriptionsFor } from '../../../../supervisor/core/selection/index.js';
+import { replicatedSubscriptionText } from '../../../../supervisor/core/subscriptions/index.js';
 import { storedRanges } from '../../../adapter/admin/index.js';
 import { hasConsumers, isReplicatedByPulsar } from '../../../classic/decide/index.js';
 import {

@@ -1,5 +1,5 @@
-import { coverOf } from '../../../../core/selection/index.js';
 import { orUndefined, RETRY, retry } from '../../../../platform/index.js';
+import { coverOf } from '../../../../supervisor/core/selection/index.js';
 import { briefOf } from '../../brief.js';
 import { isByPattern } from '../../classic-subscriptions.js';
 import type { Cluster } from '../../cluster.js';

@@ -11,7 +11,7 @@ import {
   type SwitchResult,
   switchSubscription,
   withAttempts,
-} from '../../../../runtime/index.js';
+} from '../../../../supervisor/runtime/index.js';
 import { RANGES_SETTING } from '../../../adapter/admin/index.js';
 import { subscriptionsOf } from '../../../adapter/cluster/index.js';
 import { pulsarSubscriptions } from '../../../adapter/index.js';

@@ -1,7 +1,7 @@
 /** What `verify` does about the missing messages of a classic topic: it names them, and with `--repair` sends them again. */
 
-import { classicSettingsFor } from '../../../../core/selection/index.js';
-import type { Spool } from '../../../../runtime/audit/index.js';
+import { classicSettingsFor } from '../../../../supervisor/core/selection/index.js';
+import type { Spool } from '../../../../supervisor/runtime/audit/index.js';
 import { classicRepairPorts } from '../../../adapter/classic/index.js';
 import { type RepairResult, type ShownPlan, verifyAndRepair } from '../../../classic/repair/index.js';
 import { type ClassicDirection, verifyReplicated } from '../../../classic/verify/index.js';

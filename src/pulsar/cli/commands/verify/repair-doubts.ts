@@ -1,6 +1,6 @@
 /** The lines of a repair about the messages that it has not sent, because they are not known to be missing. */
 
-import type { VerifyResult } from '../../../../runtime/audit/index.js';
+import type { VerifyResult } from '../../../../supervisor/runtime/audit/index.js';
 import type { Period } from '../../../classic/decide/index.js';
 import { UsageError } from '../../arguments.js';
 import type { Operator } from '../../operate/operator.js';

@@ -1,8 +1,8 @@
 /** `verify` of the classic topics that Pulsar's own replicator copies. Without `--repair`, it changes nothing. */
 
-import { classicSettingsFor, isPattern, namespaceOf } from '../../../../core/selection/index.js';
 import { ConcurrencyLimit } from '../../../../platform/index.js';
-import { withSpool } from '../../../../runtime/audit/index.js';
+import { classicSettingsFor, isPattern, namespaceOf } from '../../../../supervisor/core/selection/index.js';
+import { withSpool } from '../../../../supervisor/runtime/audit/index.js';
 import { classicNames, type FoundClassic, findClassic } from '../../../classic/topics/index.js';
 import { coveredBy, type DirectionVerdict, verifyClassicTopic } from '../../../classic/verify/index.js';
 import { type Job, NotApplicable } from '../../jobs.js';

@@ -1,14 +1,14 @@
 /** Adds to `verify` what the configuration selects and no process has begun. The state topics know nothing of that. */
 
+import { messageOf } from '../../../../modules/errors.js';
+import { getOrCreate } from '../../../../platform/index.js';
 import {
   moveOf,
   namespaceOf,
   replicates,
   sourceNamespaces,
   type TopicSettings,
-} from '../../../../core/selection/index.js';
-import { messageOf } from '../../../../modules/errors.js';
-import { getOrCreate } from '../../../../platform/index.js';
+} from '../../../../supervisor/core/selection/index.js';
 import { listTopics, storeOf, topicsOn } from '../../../adapter/cluster/index.js';
 import { followsPolicies, matches, settingsFor } from '../../config/index.js';
 import { HOW_MOVES_BEGIN } from '../../operate/not-begun.js';

@@ -1,5 +1,5 @@
 /** Says from which time the result of `verify` holds, and how to get a verdict. */
-import type { VerifyResult } from '../../../../runtime/audit/index.js';
+import type { VerifyResult } from '../../../../supervisor/runtime/audit/index.js';
 import type { Operator } from '../../operate/operator.js';
 import { timeText } from '../../status/index.js';
 

@@ -1,7 +1,7 @@
 /** Joins the differences of adjacent entries, so that a gap takes one line. */
 import { earliest, entryKey, later, type SourcePosition } from '../../../../modules/entry/index.js';
 import { getOrCreate } from '../../../../platform/index.js';
-import type { VerifyEvent } from '../../../../runtime/audit/index.js';
+import type { VerifyEvent } from '../../../../supervisor/runtime/audit/index.js';
 import { plural } from '../../status/index.js';
 import { type EntryFinding, findingsOf, type Words } from './verify-text.js';
 

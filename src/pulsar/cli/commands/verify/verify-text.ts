@@ -1,9 +1,9 @@
 /** The lines that the command `verify` prints. */
 
-import { describeDifferences, type NotCompared } from '../../../../core/comparison/index.js';
 import { entryKey, type SourcePosition } from '../../../../modules/entry/index.js';
 import { formatRange } from '../../../../modules/ring/index.js';
-import type { CompareStep, VerifyEvent, VerifyResult } from '../../../../runtime/audit/index.js';
+import { describeDifferences, type NotCompared } from '../../../../supervisor/core/comparison/index.js';
+import type { CompareStep, VerifyEvent, VerifyResult } from '../../../../supervisor/runtime/audit/index.js';
 import type { DirectionVerdict } from '../../../classic/verify/index.js';
 import { duration, plural } from '../../status/index.js';
 

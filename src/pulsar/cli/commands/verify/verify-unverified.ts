@@ -1,8 +1,8 @@
 /** Adds to the result of `verify` that the audit has seen the source delete messages that were never compared. */
 
-import { commandFor } from '../../../../core/health/index.js';
-import { classicSettingsFor } from '../../../../core/selection/index.js';
 import { systemClock } from '../../../../platform/index.js';
+import { commandFor } from '../../../../supervisor/core/health/index.js';
+import { classicSettingsFor } from '../../../../supervisor/core/selection/index.js';
 import { keepersOf } from '../../../classic/topics/index.js';
 import { type ClassicDirection, type ClassicResult, unverifiedIn } from '../../../classic/verify/index.js';
 import type { Operator } from '../../operate/operator.js';

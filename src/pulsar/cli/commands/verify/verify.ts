@@ -1,10 +1,11 @@
 /** The command `verify`: compares the clusters, and prints the differences and what was not compared. */
-import { type Coverage, coverageOf, verdictOf } from '../../../../core/comparison/index.js';
+
 import { messageOf } from '../../../../modules/errors.js';
 import { defaultCodecs, systemClock } from '../../../../platform/index.js';
-import type { NamedDirection } from '../../../../ports/private/index.js';
-import { type CompareStep, type VerifyResult, withSpool } from '../../../../runtime/audit/index.js';
-import { type Verification, verifyStored } from '../../../../runtime/operations/index.js';
+import { type Coverage, coverageOf, verdictOf } from '../../../../supervisor/core/comparison/index.js';
+import type { NamedDirection } from '../../../../supervisor/ports/private/index.js';
+import { type CompareStep, type VerifyResult, withSpool } from '../../../../supervisor/runtime/audit/index.js';
+import { type Verification, verifyStored } from '../../../../supervisor/runtime/operations/index.js';
 import type { Job } from '../../jobs.js';
 import type { Direction, Operator } from '../../operate/operator.js';
 import { plural } from '../../status/index.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { BEHIND_MS } from '../../../../../src/core/health/index.js';
 import { ReplicatorMeter, stallReason } from '../../../../../src/pulsar/classic/decide/index.js';
 import { PartitionMeter } from '../../../../../src/pulsar/classic/decide/recovery-point/partition-meter.js';
+import { BEHIND_MS } from '../../../../../src/supervisor/core/health/index.js';
 import { at, batch, Log, message } from '../../pair.js';
 import { first, run } from './lists.js';
 

@@ -1,8 +1,8 @@
 /** Runs the procedures of the recovery point on lists of entries. */
 
-import type { PositionRanges } from '../../../../../src/core/subscriptions/index.js';
 import { hasReached, isAfter } from '../../../../../src/modules/entry/index.js';
 import type { ClassicSide, Reading } from '../../../../../src/pulsar/classic/decide/index.js';
+import type { PositionRanges } from '../../../../../src/supervisor/core/subscriptions/index.js';
 import { at, type Log } from '../../pair.js';
 
 /** The first `count` entries. */

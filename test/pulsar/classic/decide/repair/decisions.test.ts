@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { GIVE_WAY_AT } from '../../../../../src/core/comparison/index.js';
 import { parseEntry } from '../../../../../src/modules/entry/index.js';
 import type { Segment } from '../../../../../src/modules/layout/index.js';
 import {
@@ -15,6 +14,7 @@ import {
   whyStillExpected,
   whyUnlike,
 } from '../../../../../src/pulsar/classic/decide/index.js';
+import { GIVE_WAY_AT } from '../../../../../src/supervisor/core/comparison/index.js';
 import { at, batch, chunk, ENCRYPTED, message, NO_LIMITS, NOW_MS } from '../../pair.js';
 
 const saying = (words: string | undefined) => (words === undefined ? undefined : expect.stringContaining(words));

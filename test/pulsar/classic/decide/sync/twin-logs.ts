@@ -1,6 +1,5 @@
 /** One partition on clusters that copy it themselves, as plain lists. It is fast enough for random courses and long backlogs. */
 import { expect } from 'vitest';
-import { type PositionRanges, rangeOfEntry, unionOf } from '../../../../../src/core/subscriptions/index.js';
 import {
   encodeMessage,
   hasReached,
@@ -18,6 +17,7 @@ import { UNUSED } from '../../../../../src/pulsar/classic/decide/sync/usage.js';
 import type { FollowedTopic } from '../../../../../src/pulsar/classic/ports/index.js';
 import { ClusterView } from '../../../../../src/pulsar/classic/sync/cluster-view.js';
 import { StandbyDirection } from '../../../../../src/pulsar/classic/sync/direction.js';
+import { type PositionRanges, rangeOfEntry, unionOf } from '../../../../../src/supervisor/core/subscriptions/index.js';
 import { batch } from '../../pair.js';
 
 export const SUBSCRIPTION = 'billing';

@@ -1,7 +1,7 @@
 /** Tests the setting `nearCluster`, and what `check` says about the places of the processes. */
 import { expect, it } from 'vitest';
 import { changeOf, parseConfig } from '../../../../../src/pulsar/cli/config/index.js';
-import { placementFindings } from '../../../../../src/runtime/operations/check-placement.js';
+import { placementFindings } from '../../../../../src/supervisor/runtime/operations/check-placement.js';
 
 function configOf(more: object) {
   const cluster = (name: string) => [name, { serviceUrls: `pulsar://${name}:6650`, adminUrls: `http://${name}:8080` }];

@@ -1,16 +1,16 @@
 /** Tests the parts of `check` that need no cluster. */
 
 import { expect, it } from 'vitest';
-import { problemsOfFindings } from '../../../../../src/core/health/index.js';
-import type { PlacedFinding } from '../../../../../src/ports/index.js';
-import type { Survey } from '../../../../../src/ports/private/index.js';
 import { summaryOf } from '../../../../../src/pulsar/cli/commands/check/check-findings.js';
 import { parseConfig } from '../../../../../src/pulsar/cli/config/index.js';
+import { problemsOfFindings } from '../../../../../src/supervisor/core/health/index.js';
+import type { PlacedFinding } from '../../../../../src/supervisor/ports/index.js';
+import type { Survey } from '../../../../../src/supervisor/ports/private/index.js';
 import {
   directionFindings,
   idleTopicFindings,
   patternFindings,
-} from '../../../../../src/runtime/operations/check-selection.js';
+} from '../../../../../src/supervisor/runtime/operations/check-selection.js';
 
 function surveyOf(topics: string, listed: readonly string[], selected: readonly string[]): Survey {
   const clusters = ['a', 'b', 'c'].map(

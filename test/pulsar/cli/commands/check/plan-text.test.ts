@@ -1,13 +1,17 @@
 /** The short plan of `check` and `cutover`, and the short result of a group. */
 import { describe, expect, it } from 'vitest';
-import { type ConnectedClient, type InventoryItem, planClients } from '../../../../../src/core/inventory/index.js';
-import type { MoveSettings } from '../../../../../src/core/selection/index.js';
-import type { PlannedMove } from '../../../../../src/ports/index.js';
 import { parseCall } from '../../../../../src/pulsar/cli/arguments.js';
 import { nextStep } from '../../../../../src/pulsar/cli/commands/check/check-moves.js';
 import { obstacleLines, planLines } from '../../../../../src/pulsar/cli/commands/check/plan-text.js';
 import { briefly } from '../../../../../src/pulsar/cli/commands/cutover/cutover-text.js';
 import type { Result } from '../../../../../src/pulsar/cli/jobs.js';
+import {
+  type ConnectedClient,
+  type InventoryItem,
+  planClients,
+} from '../../../../../src/supervisor/core/inventory/index.js';
+import type { MoveSettings } from '../../../../../src/supervisor/core/selection/index.js';
+import type { PlannedMove } from '../../../../../src/supervisor/ports/index.js';
 
 const AT = { version: 'Pulsar-Java-v4.0.8', host: '10.0.0.1', partition: 0 };
 const TTL = {

@@ -6,7 +6,7 @@ import type { Cluster } from '../../../../../src/pulsar/cli/cluster.js';
 import { check } from '../../../../../src/pulsar/cli/commands/check/check.js';
 import { Program } from '../../../../../src/pulsar/cli/commands/run/program.js';
 import { parseConfig } from '../../../../../src/pulsar/cli/config/index.js';
-import { createOn, ISTHMUS, scalable, topic } from '../../../../core/topic-creation/turns.js';
+import { createOn, ISTHMUS, scalable, topic } from '../../../../supervisor/core/topic-creation/turns.js';
 import { serve } from '../../../../support/http.js';
 import { MemoryTopicAdmins } from '../../../../support/memory-topic-admins.js';
 import { until } from '../../../../support/until.js';

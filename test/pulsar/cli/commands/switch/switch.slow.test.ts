@@ -1,15 +1,5 @@
 /** `isthmus switch`, with both clusters in memory. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import {
-  createLayout,
-  IsthmusError,
-  joinBuffers,
-  parseEntry,
-  restamp,
-  type SourcePosition,
-  writeEntry,
-} from '../../../../../src/core/index.js';
-import { formatStandbyPosition } from '../../../../../src/core/subscriptions/index.js';
 import { systemClock } from '../../../../../src/platform/index.js';
 import { PulsarAdmin, StateTopic } from '../../../../../src/pulsar/adapter/index.js';
 import { storeOf } from '../../../../../src/pulsar/adapter/topic/direction-names.js';
@@ -23,6 +13,16 @@ import {
 } from '../../../../../src/pulsar/cli/commands/switch/switch.js';
 import { switchCommand } from '../../../../../src/pulsar/cli/commands/switch/switch-command.js';
 import type { Terminal } from '../../../../../src/pulsar/cli/terminal.js';
+import {
+  createLayout,
+  IsthmusError,
+  joinBuffers,
+  parseEntry,
+  restamp,
+  type SourcePosition,
+  writeEntry,
+} from '../../../../../src/supervisor/core/index.js';
+import { formatStandbyPosition } from '../../../../../src/supervisor/core/subscriptions/index.js';
 import { ModelBroker } from '../../../adapter/model-broker.js';
 import { invocationOf } from '../../calls.js';
 import { configOf } from '../operating.js';

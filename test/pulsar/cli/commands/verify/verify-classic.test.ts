@@ -1,8 +1,8 @@
 /** `isthmus verify` of topics that Pulsar's own replicator copies. test/servers/pulsar/long/verify-classic.pulsar.test.ts has real brokers. */
 import { expect, it } from 'vitest';
-import { lacksPosition } from '../../../../../src/core/comparison/index.js';
 import { defaultCodecs, systemClock } from '../../../../../src/platform/index.js';
 import { classicPorts, verifyClassic } from '../../../../../src/pulsar/classic/verify/comparison.js';
+import { lacksPosition } from '../../../../../src/supervisor/core/comparison/index.js';
 import { copyOf, SOURCE_POSITION } from '../../../../world/broker/entries.js';
 import { showPosition } from '../../../../world/broker/position.js';
 import { NAMESPACE, onStage, pass, type Stage, TOPIC } from '../../../classic/stage.js';
