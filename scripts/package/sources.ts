@@ -13,6 +13,7 @@ const SOURCES: Readonly<Record<string, string>> = {
   adapters: 'supervisor/adapters',
   core: 'supervisor/core',
   runtime: 'supervisor/runtime',
+  simulator: 'testing/simulator',
 };
 
 /**

@@ -336,7 +336,7 @@ const CHANGES = [
 ];
 
 export const AUDIT_MUTANTS: readonly TestedMutant[] = CHANGES.map((change) => ({
-  test: 'simulator/audit/simulation.heavy.test.ts',
+  test: 'testing/simulator/audit/simulation.heavy.test.ts',
   ...change,
   what: `audit: ${change.what}`,
 }));

@@ -113,7 +113,7 @@ const CHANGES: readonly (readonly [what: string, file: string, from: string, to:
 ];
 
 export const HEALTH_MUTANTS: readonly TestedMutant[] = CHANGES.map(
-  ([what, file, from, to, test = 'simulator/health.slow.test.ts']) => ({
+  ([what, file, from, to, test = 'testing/simulator/health.slow.test.ts']) => ({
     what: `health: ${what}`,
     file,
     from,

@@ -76,7 +76,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'suites: a write never overlaps a seal',
-    file: 'simulator/host/seal-tests.ts',
+    file: 'testing/simulator/host/seal-tests.ts',
     from: 'Promise.all([call(), rival()])',
     to: 'call().then(async (first) => [first, await rival()])',
     test: 'testing/broken-seals.slow.test.ts',
@@ -84,7 +84,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'suites: the window of a merged segment is not checked',
-    file: 'simulator/host/seal-tests.ts',
+    file: 'testing/simulator/host/seal-tests.ts',
     from: 'await checkInheritedWindows(',
     to: 'void (',
     test: 'testing/broken-seals.slow.test.ts',

@@ -182,7 +182,7 @@ export const SWITCHING_MUTANTS = [
     to: '',
     test: 'supervisor/core/subscriptions/standby-tracker.test.ts',
   },
-  ...CHANGES.map((change) => ({ ...change, test: 'simulator/switching.heavy.test.ts' })),
+  ...CHANGES.map((change) => ({ ...change, test: 'testing/simulator/switching.heavy.test.ts' })),
   ...HISTORY_CHANGES.map((change) => ({ ...change, test: 'supervisor/adapters/storage/switch-history.test.ts' })),
   ...ADAPTER_CHANGES.map((change) => ({
     ...change,

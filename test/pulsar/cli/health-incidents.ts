@@ -4,8 +4,8 @@ import { eventLine } from '../../../src/pulsar/cli/commands/run/event-text.js';
 import { metricsText } from '../../../src/pulsar/cli/status/index.js';
 import { suggester } from '../../../src/pulsar/cli/suggest.js';
 import type { ProblemCode } from '../../../src/supervisor/core/health/index.js';
-import type { Fault } from '../../simulator/health/ports.js';
-import { HealthWorld } from '../../simulator/health/world.js';
+import type { Fault } from '../../testing/simulator/health/ports.js';
+import { HealthWorld } from '../../testing/simulator/health/world.js';
 
 export interface Incident {
   readonly what: string;

@@ -12,7 +12,7 @@ import {
 } from '../../../src/pulsar/cli/status/index.js';
 import { suggester } from '../../../src/pulsar/cli/suggest.js';
 import { type Condition, type DirectionLag, problemOf } from '../../../src/supervisor/core/health/index.js';
-import { HealthWorld } from '../../simulator/health/world.js';
+import { HealthWorld } from '../../testing/simulator/health/world.js';
 import { INCIDENTS, play, watched } from './health-incidents.js';
 import { convergedTopic, statusView } from './status/view.js';
 

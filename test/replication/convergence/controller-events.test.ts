@@ -19,10 +19,15 @@ import {
   startController,
   stepController,
 } from '../../../src/replication/convergence/index.js';
-import { checkPlan, checkRemoval, checkStatement, checkWrite } from '../../simulator/checks/layout-invariants.js';
 import { cases } from '../../support/cases.js';
 import { arbControllerEvent, arbControllerOptions } from '../../support/controller-events.js';
 import { executeOperation } from '../../support/execute-operation.js';
+import {
+  checkPlan,
+  checkRemoval,
+  checkStatement,
+  checkWrite,
+} from '../../testing/simulator/checks/layout-invariants.js';
 
 const START_MS = 1_700_000_000_000;
 const PEERS = ['b', 'c'];

@@ -22,8 +22,8 @@ import {
   stepController,
 } from '../../../src/replication/convergence/index.js';
 import { applyShape } from '../../../src/replication/layout-changes/index.js';
-import { checkPlan } from '../../simulator/checks/layout-invariants.js';
 import { refusal } from '../../support/expect.js';
+import { checkPlan } from '../../testing/simulator/checks/layout-invariants.js';
 import { Bench, effectText, met, START_MS, split } from './bench.js';
 import { peer, shape, shapeText } from './shorthand.js';
 import { PULSAR_OPERATIONS } from './world.js';

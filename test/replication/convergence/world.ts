@@ -1,7 +1,7 @@
 /**
  * Simulates the layout controllers of several clusters, without the network code around them. Their messages can be lost or
  * delayed in virtual time, and invariants are checked after every step. A cluster of type `atomic` stores a whole layout at once,
- * if its epoch is as expected. One of type `plan` performs one operation at a time, like a Pulsar 5.0.1 broker. `test/simulator`
+ * if its epoch is as expected. One of type `plan` performs one operation at a time, like a Pulsar 5.0.1 broker. `test/testing/simulator`
  * runs whole controllers instead.
  */
 
@@ -23,12 +23,17 @@ import {
   stepController,
 } from '../../../src/replication/convergence/index.js';
 import type { Operation } from '../../../src/replication/layout-changes/index.js';
-import { BrokenInvariant } from '../../../src/simulator/broken-invariant.js';
 import { type LinkFaults, LossyNetwork, seededRandom, type Transit } from '../../../src/testing/lossy-network.js';
+import { BrokenInvariant } from '../../../src/testing/simulator/broken-invariant.js';
 import { VirtualClock } from '../../../src/testing/virtual-clock.js';
-import { checkPlan, checkRemoval, checkStatement, checkWrite } from '../../simulator/checks/layout-invariants.js';
-import { PULSAR_OPERATIONS } from '../../simulator/controllers/layout-host-port.js';
 import { executeOperation } from '../../support/execute-operation.js';
+import {
+  checkPlan,
+  checkRemoval,
+  checkStatement,
+  checkWrite,
+} from '../../testing/simulator/checks/layout-invariants.js';
+import { PULSAR_OPERATIONS } from '../../testing/simulator/controllers/layout-host-port.js';
 
 export { PULSAR_OPERATIONS };
 

@@ -32,8 +32,6 @@ import { describe, expect, it } from 'vitest';
 import { hasReached, parseSourcePosition } from '../../../../src/modules/entry/index.js';
 import { createLayout, type Layout, pruneSegment, splitSegment } from '../../../../src/modules/layout/index.js';
 import { applyShape } from '../../../../src/replication/layout-changes/index.js';
-import { type ProcessHost, Process as SimulatedProcess } from '../../../../src/simulator/process.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
 import { MemoryTopic } from '../../../../src/supervisor/adapters/memory/index.js';
 import {
   afterRemoteWentBack,
@@ -49,6 +47,8 @@ import {
 } from '../../../../src/supervisor/core/replication/trace/transcript.js';
 import type { CursorRecord, SendResult } from '../../../../src/supervisor/ports/index.js';
 import { createReplicator } from '../../../../src/supervisor/runtime/index.js';
+import { type ProcessHost, Process as SimulatedProcess } from '../../../../src/testing/simulator/process.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
 import { shape } from '../../../replication/convergence/shorthand.js';
 import { codecs } from '../../../support/codecs.js';
 import { HandClock } from '../../../support/hand-clock.js';

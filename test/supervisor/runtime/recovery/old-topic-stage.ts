@@ -4,9 +4,6 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { formatCursor, mergeSegments, parseEntry, splitSegment } from 'isthmus/core';
 import { onTestFinished } from 'vitest';
 import { encodeMessage } from '../../../../src/modules/entry/index.js';
-import { Countdown } from '../../../../src/simulator/countdown.js';
-import { never, Process, type ProcessHost } from '../../../../src/simulator/process.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
 import type {
   CursorRecord,
   CursorStore,
@@ -14,8 +11,11 @@ import type {
   SegmentClaim,
 } from '../../../../src/supervisor/ports/index.js';
 import { seededRandom } from '../../../../src/testing/index.js';
-import { Claims } from '../../../simulator/link/claims.js';
-import { delayedCursors, delayedRemote, delayedSource } from '../../../simulator/restores/ports.js';
+import { Countdown } from '../../../../src/testing/simulator/countdown.js';
+import { never, Process, type ProcessHost } from '../../../../src/testing/simulator/process.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
+import { Claims } from '../../../testing/simulator/link/claims.js';
+import { delayedCursors, delayedRemote, delayedSource } from '../../../testing/simulator/restores/ports.js';
 
 export interface StageOptions {
   /** `resting` is read back, and has a pin that can be released, as on Pulsar. */

@@ -3,8 +3,8 @@ import { createLayout, createReplicator, type RemoteTopic } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { expect, it, onTestFinished } from 'vitest';
 import { encodeMessage } from '../../../../src/modules/entry/index.js';
-import { Process, type ProcessHost } from '../../../../src/simulator/process.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
+import { Process, type ProcessHost } from '../../../../src/testing/simulator/process.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
 
 it('after a crash, a replicator may rest only when its lanes have searched', async () => {
   const timeline = new Timeline(true);

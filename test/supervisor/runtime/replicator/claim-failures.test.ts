@@ -4,8 +4,8 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { splitSegment } from 'isthmus/core';
 import { expect, it } from 'vitest';
 import { orAborted } from '../../../../src/platform/index.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
 import type { Clock, SegmentClaim } from '../../../../src/supervisor/ports/index.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
 import { sleepOn } from '../../../support/timeline-sleep.js';
 
 const taken = () => Promise.withResolvers<SegmentClaim>().promise;

@@ -16,9 +16,9 @@ import { MemoryTopic, memoryStorage } from 'isthmus/adapters/memory';
 import { openBroker } from 'isthmus/adapters/storage';
 import { splitSegment } from 'isthmus/core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Process, type ProcessHost } from '../../../../src/simulator/process.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
 import { judgeHealth } from '../../../../src/supervisor/core/health/index.js';
+import { Process, type ProcessHost } from '../../../../src/testing/simulator/process.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
 import { partitionHost } from '../../../support/partition-host.js';
 
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i);

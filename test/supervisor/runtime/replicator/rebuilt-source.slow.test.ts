@@ -12,9 +12,9 @@ import {
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { parseEntry } from 'isthmus/core';
 import { describe, expect, it } from 'vitest';
-import { legacyLayout, migratedLayout } from '../../../simulator/cluster/classic-layouts.js';
 import { encodeEntry } from '../../../support/stage-entries.js';
 import { until } from '../../../support/until.js';
+import { legacyLayout, migratedLayout } from '../../../testing/simulator/cluster/classic-layouts.js';
 
 const codecs = await defaultCodecs();
 

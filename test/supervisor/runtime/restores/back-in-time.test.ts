@@ -14,11 +14,11 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { encodeMessage } from '../../../../src/modules/entry/index.js';
 import { rebucketSegment } from '../../../../src/modules/layout/index.js';
 import { orAborted } from '../../../../src/platform/index.js';
-import { Process, type ProcessHost } from '../../../../src/simulator/process.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
 import { judgeHealth, lagWithLosses } from '../../../../src/supervisor/core/health/index.js';
 import { acceptLosses } from '../../../../src/supervisor/runtime/index.js';
 import { OwnedCursors } from '../../../../src/supervisor/runtime/recovery/sessions.js';
+import { Process, type ProcessHost } from '../../../../src/testing/simulator/process.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
 import { encodeEntry } from '../../../support/stage-entries.js';
 
 const codecs = await defaultCodecs();

@@ -1,6 +1,6 @@
 /**
- * Shows the known faults of restores that have no seed in `test/simulator/restored-chunks.slow.test.ts`. A failure is known only if it meets
- * a whole condition. A run of the simulator counts only the faults of `test/simulator/restores/known-faults.ts`, so a seed that meets
+ * Shows the known faults of restores that have no seed in `test/testing/simulator/restored-chunks.slow.test.ts`. A failure is known only if it meets
+ * a whole condition. A run of the simulator counts only the faults of `test/testing/simulator/restores/known-faults.ts`, so a seed that meets
  * another one fails. If a test fails because its fault is gone, remove the test.
  */
 import { createLayout, createReplicator } from 'isthmus';
@@ -9,7 +9,7 @@ import { expect, it } from 'vitest';
 import { encodeMessage } from '../../../../src/modules/entry/index.js';
 import type { CursorStore } from '../../../../src/supervisor/ports/index.js';
 import { runGrowingWorld } from '../../../forwarding/core/growing-world.js';
-import { runSimulation } from '../../../simulator/worlds/simulation-schedule.js';
+import { runSimulation } from '../../../testing/simulator/worlds/simulation-schedule.js';
 import { HIGH, LOW, RestoreStage } from './restore-stage.js';
 
 /**

@@ -3,8 +3,8 @@ import { createLayout, createReplicator, type RemoteTopic, type Replicator, writ
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { mergeSegments, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Process, type ProcessHost } from '../../../../src/simulator/process.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
+import { Process, type ProcessHost } from '../../../../src/testing/simulator/process.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
 
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => i);
 /** The number in a key is its hash, so the key `0` is in the first segment, and `65535` in the last. */

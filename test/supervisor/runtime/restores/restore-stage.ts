@@ -4,8 +4,8 @@ import { MemoryTopic } from 'isthmus/adapters/memory';
 import { mergeSegments, parseEntry, pruneSegment, splitSegment } from 'isthmus/core';
 import { onTestFinished } from 'vitest';
 import { encodeMessage } from '../../../../src/modules/entry/index.js';
-import { Process, type ProcessHost } from '../../../../src/simulator/process.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
+import { Process, type ProcessHost } from '../../../../src/testing/simulator/process.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
 
 /** The keys that go to the first and to the second of the remote's two segments. */
 export const LOW = 0;

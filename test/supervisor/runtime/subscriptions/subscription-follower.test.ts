@@ -1,7 +1,7 @@
 /** Tests what the follower reports. The simulator tests what it acknowledges. */
 import { expect, it } from 'vitest';
 import { SubscriptionFollower, type SubscriptionTopic } from '../../../../src/supervisor/runtime/index.js';
-import { SwitchingWorld } from '../../../simulator/switching/world.js';
+import { SwitchingWorld } from '../../../testing/simulator/switching/world.js';
 
 /** Follows subscriptions for two simulated minutes on idle clusters that have only the subscription `app`. */
 async function follow(subscriptions: readonly string[], startAt?: 'latest') {

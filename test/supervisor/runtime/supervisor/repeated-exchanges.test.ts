@@ -2,10 +2,10 @@ import { createLayout } from 'isthmus';
 import { shapeOf } from 'isthmus/core';
 import { expect, it } from 'vitest';
 import { DEFAULT_CAPS } from '../../../../src/replication/convergence/index.js';
-import { Process, type ProcessHost } from '../../../../src/simulator/process.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
 import type { PeerChannel } from '../../../../src/supervisor/ports/index.js';
 import { collectExchanges, wakingTogether } from '../../../../src/supervisor/runtime/supervisor/repeated-exchanges.js';
+import { Process, type ProcessHost } from '../../../../src/testing/simulator/process.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
 
 const shape = shapeOf(createLayout({ nowMs: 1 }));
 

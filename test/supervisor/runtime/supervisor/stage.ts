@@ -13,7 +13,7 @@ import {
 } from 'isthmus';
 import { MemoryTopic } from 'isthmus/adapters/memory';
 import { getOrCreate, orAborted } from '../../../../src/platform/index.js';
-import { Timeline } from '../../../../src/simulator/timeline.js';
+import { Timeline } from '../../../../src/testing/simulator/timeline.js';
 import { sleepOn } from '../../../support/timeline-sleep.js';
 
 export class TestCluster {

@@ -1,4 +1,4 @@
-/** Single decisions of the supervisor. How they work together under faults is tested in test/simulator/supervision.heavy.test.ts. */
+/** Single decisions of the supervisor. How they work together under faults is tested in test/testing/simulator/supervision.heavy.test.ts. */
 import {
   createLayout,
   createSupervisor,

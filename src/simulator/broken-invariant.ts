@@ -1,1 +1,0 @@
-export { BrokenInvariant } from '../testing/internal.js';

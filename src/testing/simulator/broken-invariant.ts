@@ -1,0 +1,1 @@
+export { BrokenInvariant } from '../internal.js';

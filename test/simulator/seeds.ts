@@ -1,1 +1,0 @@
-export { seedsOf } from '../../src/testing/internal.js';

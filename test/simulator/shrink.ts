@@ -1,1 +1,0 @@
-export { leaveOutSteps } from '../../src/testing/internal.js';

@@ -1,0 +1,1 @@
+export { seedsOf } from '../../../src/testing/internal.js';

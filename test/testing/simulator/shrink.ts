@@ -1,0 +1,1 @@
+export { leaveOutSteps } from '../../../src/testing/internal.js';
