@@ -4,17 +4,17 @@
  *
  * @packageDocumentation
  */
-export { binaryArray } from './forwarding/postgres/binary-array.js';
-export { openPostgresDestination } from './forwarding/postgres/open.js';
+
 export type {
   PostgresDestinationOptions,
   PostgresPool,
   PostgresSource,
   StoredShard,
-} from './forwarding/postgres/options.js';
+} from './forwarding/postgres/index.js';
+export { binaryArray, openPostgresDestination } from './forwarding/postgres/index.js';
 export {
   openPostgresStorage,
   type PostgresPoolOptions,
   type PostgresStorage,
   type PostgresStorageOptions,
-} from './supervisor/adapters/postgres/storage.js';
+} from './supervisor/adapters/postgres/index.js';

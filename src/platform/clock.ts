@@ -1,4 +1,4 @@
-import type { Clock } from '../supervisor/ports/index.js';
+import type { Clock } from './ports/index.js';
 
 /** Calls `run` after `ms` milliseconds of real time. The returned function cancels the call. */
 export function systemTimer(ms: number, run: () => void): () => void {

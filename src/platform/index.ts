@@ -2,8 +2,6 @@
 
 export * from '../modules/detached.js';
 export * from '../modules/meter.js';
-export * from '../supervisor/copies/copy-writes.js';
-export * from '../supervisor/copies/window-remote.js';
 export * from './checksum.js';
 export * from './clock.js';
 export * from './codecs.js';

@@ -1,4 +1,4 @@
-import type { Clock } from '../supervisor/ports/index.js';
+import type { Clock } from './ports/index.js';
 import { after } from './timer.js';
 
 /** Lets tasks wait until something has changed. */

@@ -1,7 +1,7 @@
 /** Repeats what has failed. The delays have jitter, so that thousands of topics do not hit a recovering cluster in step. */
 import { type BackoffLimits, backoffMs, withJitter } from '../modules/backoff.js';
-import type { Clock, Random } from '../supervisor/ports/index.js';
 import { systemClock } from './clock.js';
+import type { Clock, Random } from './ports/index.js';
 import { sleepOrAbort } from './waiting.js';
 
 export const systemRandom: Random = { next: () => Math.random() };

@@ -1,5 +1,5 @@
-import type { Clock } from '../supervisor/ports/index.js';
 import { systemClock, systemTimer } from './clock.js';
+import type { Clock } from './ports/index.js';
 
 /** The longest time that `setTimeout` supports, in milliseconds. If the time is longer, the function is called too early. */
 const MAX_TIMER_MS = 2 ** 31 - 1;

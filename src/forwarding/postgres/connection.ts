@@ -1,8 +1,7 @@
 /** A connection that is borrowed from the host's pool. Each use has a timeout, because the pool may have none. */
 import type pg from 'pg';
 import { after, systemClock } from '../../platform/index.js';
-import { AS_TEXT } from '../../platform/postgres/clients.js';
-import { type Primary, primaryOf } from '../../platform/postgres/primary.js';
+import { AS_TEXT, type Primary, primaryOf } from '../../platform/postgres/index.js';
 import { Disconnected, serverErrorOf, Timeout, textOf } from './failures.js';
 import { withGuardedClient } from './guarded-client.js';
 

@@ -1,7 +1,7 @@
 /** A `TopicDestination` whose fixed partitions are PostgreSQL databases. */
 import { checkInteger } from '../../modules/errors.js';
 import { systemClock } from '../../platform/index.js';
-import { literalQuoter, loadDriver } from '../../platform/postgres/clients.js';
+import { literalQuoter, loadDriver } from '../../platform/postgres/index.js';
 import type { SpanOffer, TopicDestination } from '../core/index.js';
 import { Database } from './database.js';
 import { Lanes } from './lanes.js';

@@ -1,7 +1,7 @@
 /** The arguments of `openPostgresDestination`, and the checks that need no server. */
 import type pg from 'pg';
 import { checkFunction, checkInteger, IsthmusError, show } from '../../modules/errors.js';
-import { checkSchema } from '../../platform/postgres/schema.js';
+import { checkSchema } from '../../platform/postgres/index.js';
 
 /** A `Pool` of the package `pg`, or a wrapper of one. `Client` is its `PoolClient`. */
 export interface PostgresPool<Client> {

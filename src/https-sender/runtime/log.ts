@@ -1,6 +1,6 @@
 /** The events of a sender, and their log lines. They contain no credentials, and no text from a target server. */
 import { callHost } from '../../platform/index.js';
-import type { Clock } from '../../supervisor/ports/index.js';
+import type { Clock } from '../../platform/ports/index.js';
 import type { PartitionName, SenderLog } from '../machine/index.js';
 
 /** An event about the node itself, its registry or its remotes. */

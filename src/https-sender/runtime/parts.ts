@@ -1,4 +1,4 @@
-import type { Clock } from '../../supervisor/ports/index.js';
+import type { Clock } from '../../platform/ports/index.js';
 import type { CredentialKeys } from '../credentials/index.js';
 import type { LinkCursors, ParentTopics, RemoteRegistry, SecuritySettings } from '../ports/index.js';
 import type { EventLog } from './log.js';

@@ -14,7 +14,7 @@ import {
   systemClock,
   systemRandom,
 } from '../../platform/index.js';
-import type { Clock, Random } from '../../supervisor/ports/index.js';
+import type { Clock, Random } from '../../platform/ports/index.js';
 import { Guard, type GuardOptions, type ResolveHost } from '../address-filter/index.js';
 import { type CredentialKeys, type CredentialStore, type Reencrypted, reencrypt } from '../credentials/index.js';
 import type { Compress, PartitionName, RefusedRecord } from '../machine/index.js';

@@ -8,14 +8,8 @@ import { DedupWindow, producerKey } from '../../modules/dedup-keys/index.js';
 import { type Codecs, joinBuffers } from '../../modules/entry/index.js';
 import { checkInteger, IsthmusError, messageOf, show } from '../../modules/errors.js';
 import { createLayout } from '../../modules/layout/index.js';
-import {
-  defaultCodecs,
-  detached,
-  Notifier,
-  queuedProducer,
-  unavailable,
-  withoutReadBack,
-} from '../../platform/index.js';
+import { defaultCodecs, detached, Notifier } from '../../platform/index.js';
+import { queuedProducer, unavailable, withoutReadBack } from '../../supervisor/copies/index.js';
 import { formatCursor, laterSession, parseCursor } from '../../supervisor/core/replication/index.js';
 import type {
   CursorRecord,

@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../../modules/errors.js';
 import { ConcurrencyLimit } from '../../platform/index.js';
-import type { Clock } from '../../supervisor/ports/index.js';
+import type { Clock } from '../../platform/ports/index.js';
 
 export type RunResult<Answer> =
   | { readonly type: 'answer'; readonly answer: Answer }

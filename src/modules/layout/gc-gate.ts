@@ -1,4 +1,4 @@
-import type { Segment } from './index.js';
+import type { Segment } from './segment.js';
 
 /**
  * True if a sealed segment may be pruned. `answers` says for each subscription and replicator whether it has drained the segment;

@@ -5,6 +5,7 @@ export { hasShape, requireShape } from './checks.js';
 export * from './create.js';
 export * from './equal-width.js';
 export * from './find.js';
+export * from './gc-gate.js';
 export {
   dividedCount,
   type MergeOptions,

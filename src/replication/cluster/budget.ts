@@ -1,7 +1,7 @@
 /** A limit on re-batching that runs on the clock of the host. */
 
 import { checkFunction, checkObject } from '../../modules/errors.js';
-import { RateLimit, type RateLimitEffect } from '../../supervisor/core/replication/index.js';
+import { RateLimit, type RateLimitEffect } from '../../modules/rate-limit/index.js';
 import type { GrantListener, RebatchBudget, RebatchCost, Wait } from '../send-queue/index.js';
 import type { BudgetUse, ObservedBudget } from './metrics.js';
 import type { Now } from './options.js';

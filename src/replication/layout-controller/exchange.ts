@@ -1,9 +1,10 @@
 /** Connects the layout controllers of this process with those of other clusters. One request can contain several topics. */
 
 import { after, callHost, detached, orAborted, systemClock } from '../../platform/index.js';
-import type { Clock, ExchangeHandler, ExchangeReply, PeerChannel } from '../../supervisor/ports/index.js';
+import type { Clock } from '../../platform/ports/index.js';
 import type { ExchangeRequest, ExchangeResult } from '../convergence/index.js';
 import type { LayoutController } from './layout-controller.js';
+import type { ExchangeHandler, ExchangeReply, PeerChannel } from './ports/index.js';
 
 /**
  * Handles layout exchange requests from other clusters by calling each topic's controller. Topics fail independently.

@@ -1,5 +1,5 @@
 import { messageOf } from '../../modules/errors.js';
-import type { LayoutHost } from '../../supervisor/ports/index.js';
+import type { LayoutHost } from './ports/index.js';
 
 export function isAtomic(
   host: LayoutHost,

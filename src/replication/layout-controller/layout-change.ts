@@ -4,7 +4,7 @@
  * for two ranges. Each step may be repeated, so the next controller can complete a change that a crash has interrupted.
  */
 import { type Layout, rolloverSegments } from '../../modules/layout/index.js';
-import type { AtomicSegmentHost, CommitResult, LayoutStore } from '../../supervisor/ports/index.js';
+import type { AtomicSegmentHost, CommitResult, LayoutStore } from './ports/index.js';
 
 /** Seals the segments that `layout` replaces, stores it, and creates its new segments. */
 export async function commitLayout(

@@ -18,7 +18,7 @@ import {
   Tasks,
   Timer,
 } from '../../platform/index.js';
-import type { Clock, Random } from '../../supervisor/ports/index.js';
+import type { Clock, Random } from '../../platform/ports/index.js';
 import {
   type ControllerEffect,
   type ControllerEvent,

@@ -1,8 +1,9 @@
 /** Sends the layout of a topic to other clusters, and counts the outcomes. */
 
-import type { Clock, PeerChannel, Random } from '../../supervisor/ports/index.js';
+import type { Clock, Random } from '../../platform/ports/index.js';
 import type { ControllerEffect, ControllerEvent } from '../convergence/index.js';
 import { orFailure } from './host-calls.js';
+import type { PeerChannel } from './ports/index.js';
 
 export class Pushes {
   /** By peer. */

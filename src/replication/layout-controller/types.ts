@@ -1,6 +1,6 @@
 import type { Layout } from '../../modules/layout/index.js';
 import type { PeerState } from '../../modules/merge-rule/internal.js';
-import type { Clock, LayoutHost, LoadSource, PeerChannel, Random } from '../../supervisor/ports/index.js';
+import type { Clock, Random } from '../../platform/ports/index.js';
 import type {
   ControllerOptions,
   ControllerReport,
@@ -9,6 +9,7 @@ import type {
   LocalPolicy,
   ManualOperation,
 } from '../convergence/index.js';
+import type { LayoutHost, LoadSource, PeerChannel } from './ports/index.js';
 
 /** What a layout controller needs from its host: the layout of the topic, and a channel to the other clusters. */
 export interface LayoutControllerPorts {

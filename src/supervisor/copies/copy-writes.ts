@@ -2,8 +2,7 @@
 
 import { type DedupSnapshot, DedupWindow, type Offer } from '../../modules/dedup-keys/internal.js';
 import { IsthmusError } from '../../modules/errors.js';
-import { Sequence } from '../../platform/concurrency.js';
-import { getOrCreate } from '../../platform/get-or-create.js';
+import { getOrCreate, Sequence } from '../../platform/index.js';
 import { firstEntries } from '../core/replication/index.js';
 import type { CopyStore, SendResult } from '../ports/index.js';
 import { admit, SEALED } from './window-remote.js';

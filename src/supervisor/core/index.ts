@@ -79,6 +79,7 @@ export {
 export {
   type Cell,
   type CreateLayoutOptions,
+  canPrune,
   createLayout,
   formatLayout,
   type Layout,
@@ -101,6 +102,7 @@ export {
   nextShape,
   type PeerState,
 } from '../../modules/merge-rule/internal.js';
+export type { Amount, RateLimitReport, RateLimitSettings } from '../../modules/rate-limit/index.js';
 export {
   type Part,
   type PartOptions,
@@ -149,9 +151,7 @@ export {
   type MovedCopy,
 } from './comparison/index.js';
 export {
-  type Amount,
   type CursorRecord,
-  canPrune,
   type DiscardRule,
   type DuplicateCause,
   type Failure,
@@ -164,8 +164,6 @@ export {
   laterSession,
   type PassReason,
   parseCursor,
-  type RateLimitReport,
-  type RateLimitSettings,
   type Reasoned,
   type Recovery,
   type RemoteFailure,

@@ -1,11 +1,7 @@
 /** The interfaces that an application or a broker implements to use isthmus, one in each file. It leaves out those in `private`. */
 
-export type * from '../../platform/ports/clock.js';
-export type * from '../../platform/ports/random.js';
-export type * from '../../replication/layout-controller/ports/layout-store.js';
-export type * from '../../replication/layout-controller/ports/load-source.js';
-export type * from '../../replication/layout-controller/ports/peer-channel.js';
-export type * from '../../replication/layout-controller/ports/segment-host.js';
+export type * from '../../platform/ports/index.js';
+export type * from '../../replication/layout-controller/ports/index.js';
 export type {
   CursorRecord,
   RemoteFailure,

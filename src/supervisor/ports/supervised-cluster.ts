@@ -6,9 +6,12 @@
 import type { Layout } from '../../modules/layout/index.js';
 import type { Caps } from '../../modules/merge-rule/internal.js';
 import type { LocalPolicy } from '../../replication/convergence/index.js';
-import type { LoadSource } from '../../replication/layout-controller/ports/load-source.js';
-import type { ExchangeHandler, PeerChannel } from '../../replication/layout-controller/ports/peer-channel.js';
-import type { LayoutHost } from '../../replication/layout-controller/ports/segment-host.js';
+import type {
+  ExchangeHandler,
+  LayoutHost,
+  LoadSource,
+  PeerChannel,
+} from '../../replication/layout-controller/ports/index.js';
 import type { Condition } from '../core/health/index.js';
 import type { MemoryBudget } from '../core/replication/index.js';
 import type { Move, Moves, NamespacePolicies, Selection, TopicSettings } from '../core/selection/index.js';

@@ -3,6 +3,7 @@ import { DedupWindow, producerKey } from '../../modules/dedup-keys/internal.js';
 import { joinBuffers } from '../../modules/entry/index.js';
 import { IsthmusError, show } from '../../modules/errors.js';
 import type { Layout } from '../../modules/layout/index.js';
+import { withSignals } from '../../platform/index.js';
 import {
   checkCopyStore,
   firstSends,
@@ -16,8 +17,7 @@ import {
   unavailable,
   watermarkIn,
   withoutReadBack,
-  withSignals,
-} from '../../platform/index.js';
+} from '../copies/index.js';
 import type { CopyStore, RemoteTopic, Send, SendResult } from '../ports/index.js';
 
 /** The most that one write gets if the store has no `writeLimits`. An HTTP request has the same limits. */

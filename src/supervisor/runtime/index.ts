@@ -3,9 +3,9 @@
  * entries of a topic, `createLayoutController` for its layout, the status and metrics of both, and
  * `createSupervisor` for many topics.
  */
-export { checkCopyStore } from '../../platform/index.js';
-export * from '../../replication/layout-controller/exchange.js';
-export * from '../../replication/layout-controller/layout-controller.js';
+
+export * from '../../replication/layout-controller/index.js';
+export { checkCopyStore } from '../copies/index.js';
 export type { PatternCount } from '../ports/private/index.js';
 export type { VerifyEvent, VerifyResult } from './audit/index.js';
 export { answerOf, ClusterAdmin, type ConnectAdmin, topicShape } from './cluster-admin.js';

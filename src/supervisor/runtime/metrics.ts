@@ -11,7 +11,7 @@ import {
   observeMetrics,
   refuseRemovedOptions,
 } from '../../platform/index.js';
-import type { LayoutController } from '../../replication/layout-controller/layout-controller.js';
+import type { LayoutController } from '../../replication/layout-controller/index.js';
 import type { Health } from '../core/health/index.js';
 import { HEALTH_METRICS, observeHealth, topicsWithSeries } from './health-metrics.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';

@@ -1,13 +1,13 @@
 /** A rate limit that all replicators of a process share: either on re-batching, or on the traffic to one remote cluster. */
 
-import { callHost, systemClock, Timer } from '../../platform/index.js';
 import {
   type Amount,
   RateLimit,
   type RateLimitEffect,
   type RateLimitReport,
   type RateLimitSettings,
-} from '../core/replication/index.js';
+} from '../../modules/rate-limit/index.js';
+import { callHost, systemClock, Timer } from '../../platform/index.js';
 import type { Clock } from '../ports/index.js';
 
 /** A rate limit that replicators share: either on re-batching, or on the traffic to one remote cluster. */

@@ -5,7 +5,7 @@
 
 import { entryKey } from '../../modules/entry/index.js';
 import type { ControllerStatus } from '../../replication/convergence/index.js';
-import type { LayoutController } from '../../replication/layout-controller/layout-controller.js';
+import type { LayoutController } from '../../replication/layout-controller/index.js';
 import { waitText } from '../core/health/index.js';
 import { STOP_REASONS } from '../core/replication/index.js';
 import type { Replicator, ReplicatorStatus } from './replicator.js';

@@ -1,10 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  RateLimit,
-  type RateLimitEffect,
-  type RateLimitSettings,
-} from '../../../src/supervisor/core/replication/index.js';
+import { RateLimit, type RateLimitEffect, type RateLimitSettings } from '../../../src/modules/rate-limit/index.js';
 
 class Bench {
   nowMs = 0;

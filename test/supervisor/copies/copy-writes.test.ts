@@ -1,6 +1,6 @@
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { expect, it } from 'vitest';
-import { storeNew } from '../../../src/platform/index.js';
+import { storeNew } from '../../../src/supervisor/copies/index.js';
 import { brokerOn } from '../../support/storage.js';
 
 const sendsOf = (checksums: readonly (number | undefined)[]) =>

@@ -1,8 +1,7 @@
 /** Removes the sealed segments that neither a peer nor a consumer needs. */
 
 import { IsthmusError, refuseArgument, show } from '../../../modules/errors.js';
-import { type Layout, pruneSegment, type Segment } from '../../../modules/layout/index.js';
-import { canPrune } from '../../../supervisor/core/replication/index.js';
+import { canPrune, type Layout, pruneSegment, type Segment } from '../../../modules/layout/index.js';
 import { readFacts, segmentPrefix } from '../records.js';
 import type { IsConsumed } from '../replication.js';
 import type { TopicWrites } from '../store.js';

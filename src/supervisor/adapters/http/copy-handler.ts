@@ -5,14 +5,13 @@ import { formatLayout, type Layout } from '../../../modules/layout/index.js';
 import {
   after,
   callHost,
-  checkCopyStore,
   orAborted,
   orUndefined,
-  STORE_LIMIT,
   systemClock,
   within,
   withTimeLimit,
 } from '../../../platform/index.js';
+import { checkCopyStore, STORE_LIMIT } from '../../copies/index.js';
 import type { CopyStore } from '../../ports/index.js';
 import {
   type Answer,

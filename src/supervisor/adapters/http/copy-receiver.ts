@@ -2,7 +2,7 @@
 
 import { DedupWindow, formatFloors, producerKey } from '../../../modules/dedup-keys/internal.js';
 import { formatSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
-import { isRecreated, RECREATED, SEALED, storeNew, Turns, watermarkIn } from '../../../platform/index.js';
+import { isRecreated, RECREATED, SEALED, storeNew, Turns, watermarkIn } from '../../copies/index.js';
 import type { CopySegment, CopyStore } from '../../ports/index.js';
 import type { CopyCall } from './copy-messages.js';
 

@@ -6,7 +6,7 @@
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import { comparePositions } from '../../../modules/entry/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
-import { SEALED, sizeOf, tooLarge, unavailable } from '../../../platform/index.js';
+import { SEALED, sizeOf, tooLarge, unavailable } from '../../copies/index.js';
 import type { RemoteProducer, RemoteSupport, Send, SendResult } from '../../ports/index.js';
 import type { NameHolder, SegmentLog } from './segment-log.js';
 

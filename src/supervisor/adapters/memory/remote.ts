@@ -1,7 +1,7 @@
 /** A topic in memory as the destination of replication from one source cluster. */
 import { producerKey } from '../../../modules/dedup-keys/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
-import { watermarkIn } from '../../../platform/index.js';
+import { watermarkIn } from '../../copies/index.js';
 import type { RemotePin, RemoteSupport, RemoteTopic, StoredEntry } from '../../ports/index.js';
 import { MemoryProducer } from './producer.js';
 import type { SegmentLog } from './segment-log.js';

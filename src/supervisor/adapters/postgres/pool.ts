@@ -1,8 +1,13 @@
 /** Where connections come from: a pool that the storage opens for a URL, or the pool of the host. */
 import type pg from 'pg';
 import { after, systemClock } from '../../../platform/index.js';
-import { type ClientPool, clientBeside, ignoreError } from '../../../platform/postgres/clients.js';
-import { type Primary, primaryOf } from '../../../platform/postgres/primary.js';
+import {
+  type ClientPool,
+  clientBeside,
+  ignoreError,
+  type Primary,
+  primaryOf,
+} from '../../../platform/postgres/index.js';
 
 /** A connection that is taken from a pool. */
 export interface Session {

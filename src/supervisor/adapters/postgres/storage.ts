@@ -2,8 +2,7 @@
 import type { QueryResult } from 'pg';
 import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
 import { callHost } from '../../../platform/index.js';
-import { type ClientPool, literalQuoter, loadDriver } from '../../../platform/postgres/clients.js';
-import { checkSchema } from '../../../platform/postgres/schema.js';
+import { type ClientPool, checkSchema, literalQuoter, loadDriver } from '../../../platform/postgres/index.js';
 import type { BrokerStorage, StorageChange } from '../../ports/index.js';
 import { Connections } from './connections.js';
 import { Notifications } from './notifications.js';

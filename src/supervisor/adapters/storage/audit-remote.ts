@@ -2,10 +2,10 @@
 import { DedupWindow, producerKey, type SegmentIdentity } from '../../../modules/dedup-keys/index.js';
 import { joinBuffers } from '../../../modules/entry/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
+import { getOrCreate } from '../../../platform/index.js';
 import {
   admit,
   firstSends,
-  getOrCreate,
   queuedProducer,
   RECREATED,
   SEALED,
@@ -13,7 +13,7 @@ import {
   unavailable,
   watermarkIn,
   withoutReadBack,
-} from '../../../platform/index.js';
+} from '../../copies/index.js';
 import type { RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import type { TopicStore } from './topic-store.js';
 import { dateSource, isUndated } from './undated-sources.js';

@@ -2,7 +2,7 @@
 import { joinBuffers } from '../../../modules/entry/index.js';
 import { IsthmusError, show } from '../../../modules/errors.js';
 import type { Segment } from '../../../modules/layout/index.js';
-import { SEALED, tooLarge } from '../../../platform/index.js';
+import { SEALED, tooLarge } from '../../copies/index.js';
 import type { AuditedTopic, AuditPorts, RepairPorts, StoredEntry, SupervisedTopic } from '../../ports/index.js';
 import { cursorStore } from './cursors.js';
 import type { Key, SegmentRecord } from './format.js';

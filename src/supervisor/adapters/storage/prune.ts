@@ -1,9 +1,9 @@
 /** Deletes the entries and the sealed segments that no subscription needs any more. */
 
-import { pruneSegment } from '../../../modules/layout/index.js';
+import { canPrune, pruneSegment } from '../../../modules/layout/index.js';
 import { overlaps } from '../../../modules/ring/index.js';
 import { timeOfDay } from '../../../platform/index.js';
-import { canPrune, recordOf } from '../../core/replication/index.js';
+import { recordOf } from '../../core/replication/index.js';
 import { neededFrom } from './checked-copies.js';
 import { cursorsOf, movePrunedCursors } from './cursors.js';
 import { awaitsCheck } from './cut-messages.js';

@@ -1,8 +1,6 @@
 /** Replicates one source segment to one remote topic, in order and without loss, with limited memory and rates. */
 
 export { Fifo } from '../../../modules/fifo.js';
-export * from '../../../modules/layout/gc-gate.js';
-export * from '../../../modules/rate-limit/index.js';
 export * from './continuity/decision.js';
 export * from './continuity/facts.js';
 export * from './continuity/forgotten-sources.js';

@@ -2,9 +2,9 @@
 
 import { countMessages, type SourcePosition } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
+import type { Amount } from '../../../modules/rate-limit/index.js';
 import { ABORTED } from '../../../platform/index.js';
 import {
-  type Amount,
   type MemoryBudget,
   ReadAllowance,
   type SegmentEffect,

@@ -3,10 +3,7 @@
 import type { Layout } from '../../../modules/layout/index.js';
 import { orUndefined, sleepOrAbort } from '../../../platform/index.js';
 import { DEFAULT_CAPS } from '../../../replication/convergence/index.js';
-import {
-  createLayoutController,
-  type LayoutController,
-} from '../../../replication/layout-controller/layout-controller.js';
+import { createLayoutController, type LayoutController } from '../../../replication/layout-controller/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import { type Context, reportFailure } from './context.js';
 import type { Leadership } from './leadership.js';

@@ -5,7 +5,7 @@
 
 import { timeOfDay } from '../../../platform/index.js';
 import type { ExchangeRequest } from '../../../replication/convergence/index.js';
-import { batchExchanges } from '../../../replication/layout-controller/exchange.js';
+import { batchExchanges } from '../../../replication/layout-controller/index.js';
 import type { Clock, PeerChannel } from '../../ports/index.js';
 
 /** Limits the layouts in one message, because Pulsar's brokers refuse messages above 5 MB. */

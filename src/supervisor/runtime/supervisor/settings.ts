@@ -1,9 +1,9 @@
 /** Checks the clusters and settings that the application gives to the supervisor, and fills in the defaults. */
 
 import { checkInteger, IsthmusError, isRecord, show } from '../../../modules/errors.js';
+import { RateLimit } from '../../../modules/rate-limit/index.js';
 import { PARTITION_HASHES } from '../../../modules/ring/index.js';
 import { detached } from '../../../platform/index.js';
-import { RateLimit } from '../../core/replication/index.js';
 import {
   ACCEPTANCES,
   classicConflict,

@@ -16,7 +16,7 @@ import {
   systemRandom,
   withChecksum,
 } from '../../../platform/index.js';
-import { createExchangeHandler } from '../../../replication/layout-controller/exchange.js';
+import { createExchangeHandler } from '../../../replication/layout-controller/index.js';
 import { PollQuota } from '../../core/poll-quota.js';
 import { DEFAULT_MEMORY_BYTES, MemoryBudget } from '../../core/replication/index.js';
 import { followsPolicies, type Selection } from '../../core/selection/index.js';

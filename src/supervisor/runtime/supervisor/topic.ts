@@ -5,7 +5,7 @@
 
 import type { Layout } from '../../../modules/layout/index.js';
 import { getOrCreate } from '../../../platform/index.js';
-import type { LayoutController } from '../../../replication/layout-controller/layout-controller.js';
+import type { LayoutController } from '../../../replication/layout-controller/index.js';
 import { detourOf, missingDirections } from '../../core/routing/index.js';
 import { listedSubscriptions, type TopicSettings } from '../../core/selection/index.js';
 import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';

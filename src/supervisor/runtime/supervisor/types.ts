@@ -2,14 +2,14 @@
 
 import type { Codecs } from '../../../modules/entry/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
+import type { RateLimitSettings } from '../../../modules/rate-limit/index.js';
 import type { ControllerStatus } from '../../../replication/convergence/index.js';
 import type {
   LayoutController,
   LayoutControllerEvent,
   LayoutControllerOptions,
-} from '../../../replication/layout-controller/layout-controller.js';
+} from '../../../replication/layout-controller/index.js';
 import type { Condition, DirectionAudit, Health, Problem } from '../../core/health/index.js';
-import type { RateLimitSettings } from '../../core/replication/index.js';
 import type { MissingDirection } from '../../core/routing/index.js';
 import type { ClassicTopicSettings, GivenSettings, MoveSettings, Rate } from '../../core/selection/index.js';
 import type {

@@ -2,9 +2,9 @@
 
 import { type Codecs, joinBuffers } from '../../../modules/entry/index.js';
 import { IsthmusError, messageOf } from '../../../modules/errors.js';
-import { type Layout, pruneSegment } from '../../../modules/layout/index.js';
+import { canPrune, type Layout, pruneSegment } from '../../../modules/layout/index.js';
 import { orAborted, sharedAbortController } from '../../../platform/index.js';
-import { canPrune, laterSession } from '../../../supervisor/core/replication/index.js';
+import { laterSession } from '../../../supervisor/core/replication/index.js';
 import { writeEntries } from '../../../supervisor/core/routing/index.js';
 import type {
   CursorStore,

@@ -1,6 +1,6 @@
 /** The ports of a host as a simulated process sees them: each call goes through the host's server. */
 import { hasReached } from '../../../modules/entry/index.js';
-import { checkCopyStore } from '../../../platform/index.js';
+import { checkCopyStore } from '../../../supervisor/copies/index.js';
 import type { CopyStore, CursorStore, EntrySource, LayoutHost } from '../../../supervisor/ports/index.js';
 import type { Caller, HostServer } from './server.js';
 import type { OpenHost } from './setup.js';

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { createLayout, type Segment, splitSegment } from '../../../../src/modules/layout/index.js';
-import { canPrune } from '../../../../src/supervisor/core/replication/index.js';
+import { canPrune, createLayout, type Segment, splitSegment } from '../../../../src/modules/layout/index.js';
 
 const nowMs = 1_700_000_000_000;
 const split = splitSegment(createLayout({ segments: 1, nowMs }), 0, { nowMs });

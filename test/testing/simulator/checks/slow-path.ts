@@ -1,7 +1,7 @@
 /** Checks that a process opens and compresses payloads no faster than its budget allows. */
 
 import type { Codec, Codecs } from '../../../../src/modules/entry/index.js';
-import type { Amount } from '../../../../src/supervisor/core/replication/index.js';
+import type { Amount } from '../../../../src/modules/rate-limit/index.js';
 import type { Clock } from '../../../../src/supervisor/ports/index.js';
 import { SharedLimit } from '../../../../src/supervisor/runtime/index.js';
 

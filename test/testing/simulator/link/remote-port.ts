@@ -1,7 +1,7 @@
 /** Simulates the remote topic for a process that replicates to it. */
 import { producerKey, type SegmentIdentity } from '../../../../src/modules/dedup-keys/index.js';
 import { encodeMessage, joinBuffers, type SourcePosition } from '../../../../src/modules/entry/index.js';
-import { watermarkIn } from '../../../../src/platform/index.js';
+import { watermarkIn } from '../../../../src/supervisor/copies/index.js';
 import type { OpenResult, RemoteTopic, StoredEntry } from '../../../../src/supervisor/ports/index.js';
 import { Outage } from '../../../../src/testing/simulator/process.js';
 import { followLayout, KnownTopic } from '../cluster/layout-stream.js';

@@ -11,10 +11,15 @@ import {
   hasReached,
 } from '../../../../src/modules/entry/index.js';
 import { messageOf } from '../../../../src/modules/errors.js';
-import { createLayout, mergeSegments, pruneSegment, splitSegment } from '../../../../src/modules/layout/index.js';
+import {
+  canPrune,
+  createLayout,
+  mergeSegments,
+  pruneSegment,
+  splitSegment,
+} from '../../../../src/modules/layout/index.js';
 import { hashKey, segmentHash } from '../../../../src/modules/ring/index.js';
 import { MemoryTopic } from '../../../../src/supervisor/adapters/memory/index.js';
-import { canPrune } from '../../../../src/supervisor/core/replication/index.js';
 import type { CursorRecord } from '../../../../src/supervisor/ports/index.js';
 import { createReplicator, type Replicator } from '../../../../src/supervisor/runtime/index.js';
 import { seededRandom } from '../../../../src/testing/index.js';

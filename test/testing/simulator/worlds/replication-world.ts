@@ -7,6 +7,7 @@
 import type { Codec, Codecs } from '../../../../src/modules/entry/index.js';
 import { IsthmusError } from '../../../../src/modules/errors.js';
 import {
+  canPrune,
   createLayout,
   type Layout,
   mergeSegments,
@@ -15,7 +16,6 @@ import {
   rolloverSegments,
   type Segment,
 } from '../../../../src/modules/layout/index.js';
-import { canPrune } from '../../../../src/supervisor/core/replication/index.js';
 import { seededRandom } from '../../../../src/testing/index.js';
 import { BrokenInvariant } from '../../../../src/testing/simulator/broken-invariant.js';
 import { Timeline } from '../../../../src/testing/simulator/timeline.js';

@@ -1,0 +1,3 @@
+/** The sources of time and of random numbers, which tests replace. */
+export type * from './clock.js';
+export type * from './random.js';
