@@ -31,23 +31,29 @@ export const MAIN = {
   'isthmus/https-sender/testing': words('startFakeTarget FakeTarget'),
 };
 
-/** The categories in their order, each with the files under src that declare its names. The first match counts. */
+/** The categories in their order, each with the files under `src` or `src/supervisor` that declare its names. The first match counts. */
 const BY_FILE = [
   ['Supervisor', /^(runtime\/supervisor|core\/selection|ports\/supervised)/],
   ['Replicator', /^runtime\/(replicator|segment|shared-limit)/],
-  ['Layout controller', /^(runtime\/(layout|exchange)|core\/convergence|modules\/merge-rule\/(?!split-tree))/],
+  [
+    'Layout controller',
+    /^(replication\/(layout-controller\/(?!ports)|convergence)|modules\/merge-rule\/(?!split-tree))/,
+  ],
   ['Switching consumers', /^(runtime\/subscriptions|core\/subscriptions|ports\/.*(subscription|failover))/],
   ['Moving topics', /^(runtime|ports)\/cutover/],
   ['Verifying', /^(runtime\/audit|ports\/audit|core\/comparison)/],
   ['Creating topics', /^(runtime\/(topic-creator|cluster-admin)|ports\/topic-admin|core\/topic-creation)/],
   ['Status, problems and metrics', /^(runtime\/(metrics|topic-status)|core\/health|modules\/errors|platform\/meter)/],
-  ['Ports', /^(ports|platform\/clock|core\/replication\/(remote-values|evidence))/],
-  ['Layouts', /^(core\/layout-changes|modules\/(layout|join-lattice|merge-rule))/],
+  [
+    'Ports',
+    /^(ports|replication\/layout-controller\/ports|platform\/(clock|ports)|core\/replication\/(remote-values|evidence))/,
+  ],
+  ['Layouts', /^(replication\/layout-changes|modules\/(layout|join-lattice|merge-rule))/],
   ['Entries and codecs', /^(modules\/entry|platform\/codecs)/],
   ['Hashes and ranges', /^modules\/ring/],
   ['Routing', /^(core\/routing|modules\/(fit-checks|re-batcher))/],
   ['Duplicates', /^modules\/dedup-keys/],
-  ['Replication of one segment', /^core\/replication/],
+  ['Replication of one segment', /^(core\/replication|modules\/rate-limit)/],
   ['Source and destination', /^pulsar\/adapter\/(source|remote|schema|requests|layout|subscriptions)/],
   ['State and leadership', /^pulsar\/adapter\/(state|leader)/],
   ['Admin REST', /^pulsar\/adapter\/admin/],
@@ -70,5 +76,6 @@ const LARGE = /^isthmus(\/(core|adapters\/pulsar|testing|https-sender.*))?$/;
 
 export function categoryOf(entryPoint, name, file) {
   if (MAIN[entryPoint]?.includes(name)) return FIRST;
-  return (LARGE.test(entryPoint) ? BY_FILE.find(([, files]) => files.test(file))?.[0] : undefined) ?? LAST;
+  const path = file.replace(/^supervisor\//, '');
+  return (LARGE.test(entryPoint) ? BY_FILE.find(([, files]) => files.test(path))?.[0] : undefined) ?? LAST;
 }
