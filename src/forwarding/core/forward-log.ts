@@ -1,7 +1,6 @@
 /** The sending side for one log. */
 
-import { checkInteger } from '../../modules/errors.js';
-import { checkFunctions } from './contract/checks.js';
+import { checkFunctions, checkInteger } from '../../modules/errors.js';
 import type { DestinationLayout } from './contract/destination.js';
 import type { ForwardLogResult, SourceLog, SpanDestination } from './contract/log.js';
 import type { ForwardLogOptions } from './contract/options.js';

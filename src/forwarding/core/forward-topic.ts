@@ -1,7 +1,7 @@
 /** The sending side for a topic: what its shards share, and the work that it repeats. */
 
-import { checkInteger } from '../../modules/errors.js';
-import { checkFunctions, refuse } from './contract/checks.js';
+import { checkFunctions, checkInteger } from '../../modules/errors.js';
+import { refuse } from './contract/checks.js';
 import type { ForwardTopicOptions } from './contract/options.js';
 import type { ListShards, TopicDestination } from './contract/topic.js';
 import { Budget } from './flow/budget.js';

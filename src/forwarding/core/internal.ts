@@ -1,5 +1,4 @@
 /** For the suites and the adapters. */
-export { checkFunctions } from './contract/checks.js';
 export { offersOf } from './numbered/offers.js';
 export { divide } from './placing/divide.js';
 export { type Target, type Targets, targetsOf } from './placing/targets.js';

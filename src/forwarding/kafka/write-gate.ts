@@ -1,6 +1,7 @@
 /** Lets a copy that ends by itself wait for its writes. */
+
+import { checkFunctions } from '../../modules/errors.js';
 import type { TopicDestination } from '../core/index.js';
-import { checkFunctions } from '../core/internal.js';
 import type { KafkaRecord } from './types.js';
 
 export interface WriteGate {

@@ -2,6 +2,7 @@
  * Computes the next layout of a cluster: adds the boundaries that peers need, and removes those that no cluster needs. A peer
  * needs each of its boundaries that has no cold mark. The running time per peer is linear in the number of segments.
  */
+
 import { checkList, checkObject, IsthmusError, show } from '../errors.js';
 import { boundariesOf, checkShape, equalShapes, type Shape } from '../join-lattice/internal.js';
 import { type Cell, equalWidthCount, isEqualWidth } from '../layout/index.js';
@@ -11,6 +12,7 @@ import {
   equalWidthSplits,
   FULL_RANGE,
   type HashRange,
+  intersection,
   overlaps,
   parseBoundaries,
   unionBoundaries,
@@ -233,7 +235,7 @@ class DemandSweep {
     let demanded: readonly number[] = [];
     for (let i = this.at; i < cells.length && (cells[i] as Cell).range.start <= range.end; i++) {
       const { range: own, entryBucketSplits } = cells[i] as Cell;
-      const shared = { start: Math.max(own.start, range.start), end: Math.min(own.end, range.end) };
+      const shared = intersection(own, range);
       const here = this.cold === undefined ? entryBucketSplits : without(entryBucketSplits, this.cold.coldOver(shared));
       demanded = unionBoundaries(demanded, here);
     }

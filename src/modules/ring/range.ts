@@ -47,6 +47,11 @@ export function overlaps(a: HashRange, b: HashRange): boolean {
   return a.start <= b.end && b.start <= a.end;
 }
 
+/** The hashes that two ranges share. The ranges must overlap. */
+export function intersection(a: HashRange, b: HashRange): HashRange {
+  return { start: Math.max(a.start, b.start), end: Math.min(a.end, b.end) };
+}
+
 /** True if the hash lies in the range. Both ends belong to it. */
 export function contains(range: HashRange, hash: number): boolean {
   return range.start <= hash && hash <= range.end;

@@ -1,7 +1,7 @@
 /** Checks the arguments of `replicateCluster`, and fills in the defaults. */
 import { checkFunction, checkInteger, checkObject, refuseArgument, show } from '../../modules/errors.js';
 import type { Caps } from '../../modules/merge-rule/internal.js';
-import { checkFunctions, checkHost, type Limits, limitsOf } from '../send-queue/internal.js';
+import { checkHost, checkHostObject, type Limits, limitsOf } from '../send-queue/internal.js';
 import type { Now, Peer, ReplicateClusterOptions } from './options.js';
 import type { ClusterStore } from './store.js';
 
@@ -16,7 +16,7 @@ export interface ClusterSettings extends Limits {
 }
 
 export function checkStore<Data>(store: ClusterStore<Data>): void {
-  checkFunctions('store', store, ['listTopics', 'topic', 'transaction', 'loadState', 'saveState']);
+  checkHostObject('store', store, ['listTopics', 'topic', 'transaction', 'loadState', 'saveState']);
 }
 
 export function settingsOf<Data, Message>(options: ReplicateClusterOptions<Data, Message>): ClusterSettings {
@@ -28,9 +28,9 @@ export function settingsOf<Data, Message>(options: ReplicateClusterOptions<Data,
   checkFunction('options.now', options.now);
   const now = (): number => checkInteger('the result of options.now', options.now());
   now();
-  checkFunctions('options.format', format, ['sizeOf']);
+  checkHostObject('options.format', format, ['sizeOf']);
   if (format.decode !== undefined || format.encode !== undefined) {
-    checkFunctions('options.format', format, ['decode', 'encode']);
+    checkHostObject('options.format', format, ['decode', 'encode']);
   }
   if (typeof createTopics !== 'boolean') refuseArgument('options.createTopics', createTopics, 'true or false');
   checkObject('options.caps', caps);
@@ -51,7 +51,7 @@ export function checkPeer<Data>(name: string, peer: Peer<Data>, cluster: string)
     refuseArgument('the name of a peer', name, 'the name of another cluster');
   }
   const label = `peers[${show(name)}]`;
-  checkFunctions(label, peer, ['send']);
+  checkHostObject(label, peer, ['send']);
   const { startAt = 'earliest', maxBytesPerSecond } = peer;
   if (startAt !== 'earliest' && startAt !== 'latest') {
     refuseArgument(`${label}.startAt`, startAt, '"earliest" or "latest"');

@@ -3,6 +3,7 @@ export { ownPosition } from './input.js';
 export { type BatchBlockage, UnwritableDestination } from './loop/blockade.js';
 export { somewhereBefore } from './loop/evidence.js';
 export { isSkipped, reasonNotCopied, startingAfter, withSkipped } from './loop/exclusions.js';
+export { LARGE_PART } from './loop/flights.js';
 export { MemoryPool } from './loop/memory-pool.js';
 export { Overtaking } from './loop/overtaking.js';
 export { formatProgress, NO_PROGRESS, type Progress, parseProgress } from './loop/progress.js';
@@ -19,7 +20,7 @@ export {
   sourcesToCheck,
   withSkippedBlockage,
 } from './loop/segment-record.js';
-export { COPY_BYTES, checkFunctions, checkHost, type Limits, limitsOf, REQUESTS_IN_FLIGHT } from './loop/settings.js';
+export { COPY_BYTES, checkHost, checkHostObject, type Limits, limitsOf, REQUESTS_IN_FLIGHT } from './loop/settings.js';
 export type { LoopDestination, LoopParts, LoopSource } from './loop/shared.js';
 export { SharedCall } from './loop/shared-call.js';
 export { TopicLoop } from './loop/topic-loop.js';

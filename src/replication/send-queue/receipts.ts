@@ -4,8 +4,7 @@
  */
 import type { DedupFloor } from '../../modules/dedup-keys/index.js';
 import { isAfter, later, type SourcePosition } from '../../modules/entry/index.js';
-import { coverTogether, equalRanges, type HashRange } from '../../modules/ring/index.js';
-import { intersection } from './loop/evidence.js';
+import { coverTogether, equalRanges, type HashRange, intersection } from '../../modules/ring/index.js';
 
 /** A segment in a view of the destination. */
 export interface ShownSegment {

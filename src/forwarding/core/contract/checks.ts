@@ -28,12 +28,6 @@ export function checkRecords(records: Iterable<unknown>): void {
   refuseData('records', records, 'must be a list, or an object that can be iterated more than once');
 }
 
-export function checkFunctions<Owner>(name: string, owner: Owner, ...members: (keyof Owner & string)[]): void {
-  for (const member of members) {
-    if (typeof owner?.[member] !== 'function') refuse(`${name}.${member}`, owner?.[member], 'must be a function');
-  }
-}
-
 export function refuse(name: string, value: unknown, rule: string): never {
   throw new IsthmusError('invalidArgument', `${name} is ${show(value)}: ${rule}`);
 }

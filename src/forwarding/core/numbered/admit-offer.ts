@@ -1,11 +1,11 @@
 /** The storing side: decides which records of a numbered batch are new. */
 
 import { checkInteger } from '../../../modules/errors.js';
-import { contains, coverTogether, type HashRange, overlaps } from '../../../modules/ring/index.js';
+import { contains, coverTogether, type HashRange, intersection, overlaps } from '../../../modules/ring/index.js';
 import type { BatchAnswer, BatchOffer } from '../contract/batch.js';
 import { refuse } from '../contract/checks.js';
 import type { HashOf } from '../contract/destination.js';
-import { clipped, placeOf } from '../placing/place.js';
+import { placeOf } from '../placing/place.js';
 import { checkedFloors } from '../storing/checked-floors.js';
 import { type Floor, formatFloors, isOfSpan, type SourceWindow } from '../storing/window.js';
 import { differ, isFingerprint } from './fingerprint.js';
@@ -102,7 +102,7 @@ function newRecords<Item, Whole extends Iterable<Item>>(
   floors: readonly Floor[],
   hashOf: HashOf<Item>,
 ): Whole | readonly Item[] | undefined {
-  const own = partitions === undefined ? clipped(range, sourceRange) : range;
+  const own = partitions === undefined ? intersection(range, sourceRange) : range;
   if (floors.every((floor) => floor.partitions === partitions && !overlaps(floor, own))) return records;
   if (isCovered(own, floors, partitions)) return undefined;
   // Each floor is read with its own number of partitions, so that added partitions never hide a new record.

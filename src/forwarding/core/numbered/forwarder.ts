@@ -1,8 +1,8 @@
 /** The sending side: offers the parts of a batch to their segments, and repeats those that are not confirmed. */
 
-import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
+import { checkFunctions, checkInteger, IsthmusError, show } from '../../../modules/errors.js';
 import type { BatchAnswer, BatchOffer, SourceBatch } from '../contract/batch.js';
-import { checkFunctions, checkRecords, originOf, refuseData } from '../contract/checks.js';
+import { checkRecords, originOf, refuseData } from '../contract/checks.js';
 import type { SegmentedStore } from '../contract/destination.js';
 import { sharedLayout, type Targets, targetsOf } from '../placing/targets.js';
 import { concealRecords } from '../running/conceal.js';

@@ -1,7 +1,7 @@
 /** The place of a record: its hash, or the number of its partition. */
 
 import { checkInteger } from '../../../modules/errors.js';
-import { type HashRange, isRingHash, RING_END } from '../../../modules/ring/index.js';
+import { isRingHash, RING_END } from '../../../modules/ring/index.js';
 import { refuseData } from '../contract/checks.js';
 
 /** Returns the place of a record with this hash. `keyless` is the place of a record without a hash. */
@@ -10,9 +10,4 @@ export function placeOf(hash: number | undefined, partitions: number | undefined
   if (typeof hash !== 'number') refuseData('the result of hashOf', hash, 'must be a number, or undefined');
   if (partitions !== undefined) return checkInteger('the result of hashOf', hash) % partitions;
   return isRingHash(hash) ? hash : checkInteger('the result of hashOf', hash, 0, RING_END);
-}
-
-/** The part of a range that lies in another, which must overlap it. */
-export function clipped(range: HashRange, to: HashRange): HashRange {
-  return { start: Math.max(range.start, to.start), end: Math.min(range.end, to.end) };
 }

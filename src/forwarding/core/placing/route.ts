@@ -1,11 +1,11 @@
 /** Which segments of a layout a source reaches, and the offers that go to them. */
 
-import { contains, overlaps } from '../../../modules/ring/index.js';
+import { contains, intersection, overlaps } from '../../../modules/ring/index.js';
 import type { Origin } from '../contract/batch.js';
 import type { HashOf } from '../contract/destination.js';
 import type { SpanOffer } from '../contract/span.js';
 import { reachOf } from './divide.js';
-import { clipped, placeOf } from './place.js';
+import { placeOf } from './place.js';
 import type { Target, Targets } from './targets.js';
 
 export interface Route {
@@ -21,7 +21,7 @@ export function routeOf(given: Origin, targets: Targets, isByKey = false): Route
   const reach = reachOf(origin, targets);
   const segments = targets.segments
     .filter(({ range }) => overlaps(range, reach))
-    .map(({ segmentId, range }) => ({ segmentId, range: clipped(range, reach) }));
+    .map(({ segmentId, range }) => ({ segmentId, range: intersection(range, reach) }));
   return { origin, targets, segments };
 }
 
@@ -78,7 +78,7 @@ export function openerOf<Item, Whole extends Iterable<Item>>(
 ): SpanOffer<Item, Whole> {
   const parents = allParents.flatMap((parent) => {
     const reach = reachOf(parent, route.targets);
-    return overlaps(reach, target.range) ? [{ source: parent.source, range: clipped(reach, target.range) }] : [];
+    return overlaps(reach, target.range) ? [{ source: parent.source, range: intersection(reach, target.range) }] : [];
   });
   const offer = offerOf<Item, Whole>(route, target, { after: at, upTo: at, records: [] });
   return { ...offer, [kind]: true, ...(parents.length > 0 && { parents }) };

@@ -1,8 +1,7 @@
 /** The tasks of a forwarding loop, or of one shard in it, with their reports and their stop. */
 
-import { messageOf, show } from '../../../modules/errors.js';
+import { checkFunctions, checkSignal, messageOf, show } from '../../../modules/errors.js';
 import { Tasks } from '../../../modules/tasks/index.js';
-import { checkFunctions, refuse } from '../contract/checks.js';
 import type { ForwardingOptions } from '../contract/options.js';
 import type { Facts, ForwardingReport } from '../contract/report.js';
 import { concealRecords } from './conceal.js';
@@ -11,8 +10,7 @@ export { type Outcome, OVERDUE_MS, TICK_MS } from '../../../modules/tasks/index.
 
 export function checkHost(options: ForwardingOptions): void {
   checkFunctions('options', options, 'wait', 'onError');
-  const { signal } = options;
-  if (signal !== undefined && typeof signal?.aborted !== 'boolean') refuse('signal', signal, 'must be an AbortSignal');
+  checkSignal(options.signal);
 }
 
 export class Run extends Tasks<ForwardingReport, Facts> {

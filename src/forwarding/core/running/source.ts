@@ -1,6 +1,8 @@
 /** A log or a shard, as the host has described it, with its values checked and copied. */
+
+import { checkFunctions } from '../../../modules/errors.js';
 import type { Origin } from '../contract/batch.js';
-import { checkFunctions, originOf, refuse } from '../contract/checks.js';
+import { originOf, refuse } from '../contract/checks.js';
 import { checkPosition } from '../contract/span.js';
 import type { ParentShard, TopicShard } from '../contract/topic.js';
 

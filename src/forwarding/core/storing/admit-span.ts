@@ -1,7 +1,8 @@
 /** The storing side: decides whether a span follows what a segment has, and which of its records are new. */
 
-import { checkRange, contains, type HashRange, overlaps } from '../../../modules/ring/index.js';
-import { checkFunctions, refuse } from '../contract/checks.js';
+import { checkFunctions } from '../../../modules/errors.js';
+import { checkRange, contains, type HashRange, intersection, overlaps } from '../../../modules/ring/index.js';
+import { refuse } from '../contract/checks.js';
 import type { RecordFormat } from '../contract/destination.js';
 import {
   checkPosition,
@@ -12,7 +13,7 @@ import {
   type SpanAnswer,
   type SpanOffer,
 } from '../contract/span.js';
-import { clipped, placeOf } from '../placing/place.js';
+import { placeOf } from '../placing/place.js';
 import { checkedFloors } from './checked-floors.js';
 import { type Floor, floorsOf, formatFloors, isOfSpan, joined, type SourceWindow } from './window.js';
 
@@ -93,7 +94,7 @@ export function admitWith<Item, Whole extends Iterable<Item>>(
   const own: Floor[] = unknown.map((part) => ({ ...part, position: after, partitions, hasEnded: false }));
   const others: Floor[] = [];
   for (const floor of known) {
-    if (overlaps(floor, range)) own.push({ ...floor, ...clipped(floor, range) });
+    if (overlaps(floor, range)) own.push({ ...floor, ...intersection(floor, range) });
     for (const part of without(floor, [range])) others.push({ ...floor, ...part });
   }
   const has = lowestOf(own);

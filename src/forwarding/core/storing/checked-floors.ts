@@ -1,9 +1,9 @@
 /** The first step of each admission. */
 
-import { checkInteger, show } from '../../../modules/errors.js';
+import { checkFunctions, checkInteger, show } from '../../../modules/errors.js';
 import { checkRange } from '../../../modules/ring/index.js';
 import type { BatchOffer } from '../contract/batch.js';
-import { checkFunctions, checkPartitions, checkRecords, originOf, refuse } from '../contract/checks.js';
+import { checkPartitions, checkRecords, originOf, refuse } from '../contract/checks.js';
 import type { HashOf } from '../contract/destination.js';
 import { type Floor, floorsOf, type SourceWindow } from './window.js';
 

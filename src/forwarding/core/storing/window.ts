@@ -1,11 +1,10 @@
 /** The window of one source in one segment, as a list of floors, and its inheritance by new segments. */
 
 import { checkInteger, checkVersion, IsthmusError, show } from '../../../modules/errors.js';
-import { checkRange, type HashRange, isRange, overlaps } from '../../../modules/ring/index.js';
+import { checkRange, type HashRange, intersection, isRange, overlaps } from '../../../modules/ring/index.js';
 import { checkSource, refuse } from '../contract/checks.js';
 import { isPositionText, type Position } from '../contract/span.js';
 import { FINGERPRINTS } from '../numbered/fingerprint.js';
-import { clipped } from '../placing/place.js';
 
 /**
  * The progress of one source in one segment. Store it under the segment and the source, so that a push reads and writes one small
@@ -140,7 +139,7 @@ export function inheritWindows(parents: Iterable<SourceWindow>, range: HashRange
     }
     const known = sources.get(window.source) ?? { floors: [], seenAtMs: 0 };
     for (const floor of floors.filter((one) => overlaps(one, range))) {
-      known.floors.push({ ...floor, ...clipped(floor, range) });
+      known.floors.push({ ...floor, ...intersection(floor, range) });
     }
     known.seenAtMs = Math.max(known.seenAtMs, window.seenAtMs);
     if (known.floors.length > 0) sources.set(window.source, known);

@@ -1,10 +1,10 @@
 /** The size of the next request. It grows while that costs no time, because a quiet topic's message waits for the requests before it. */
+import { LARGE_PART } from '../../send-queue/internal.js';
 import { Delays, fittingBytes, MAX_DELAY_MS } from './delays.js';
 
 const FIRST_BYTES = 16 * 1024;
 const LEAST_BYTES = 2 * 1024;
 const CAREFUL_GROWTH = 1.125;
-const LARGE_PART = 3 / 4;
 
 export interface SizedRequest {
   readonly bytes: number;

@@ -1,5 +1,5 @@
 /** One call of the host that waits. It ends with its result, with its signal, or with the replication. */
-import { IsthmusError, refuseArgument } from '../../../modules/errors.js';
+import { checkSignal, IsthmusError } from '../../../modules/errors.js';
 import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { ClusterClock, ReportFacts } from '../clock.js';
 import type { WaitOptions } from '../replication.js';
@@ -21,8 +21,7 @@ export class Errand {
     { signal }: WaitOptions,
     work: (errand: Errand) => Promise<void>,
   ): Promise<void> {
-    if (signal !== undefined && typeof signal?.aborted !== 'boolean')
-      refuseArgument('signal', signal, 'an AbortSignal');
+    checkSignal(signal);
     const errand = new Errand(clock);
     try {
       const aborted = signal === undefined ? [] : [errand.#rejectOnAbort(signal)];

@@ -1,13 +1,13 @@
 /** Sends the batches of one segment whose parents are drained, from its cursor to its end. */
 import { hasReached } from '../../../modules/entry/index.js';
 import type { MessageHashes } from '../../../modules/re-batcher/index.js';
-import { overlaps } from '../../../modules/ring/index.js';
+import { intersection, overlaps } from '../../../modules/ring/index.js';
 import { Changes } from '../../../modules/tasks/index.js';
 import { SendQueue } from '../queue.js';
 import type { CopyAnswer } from '../receiver/messages.js';
 import { Ancestors } from './ancestors.js';
 import { Debt } from './debt.js';
-import { type Claim, intersection, spans, withClaims } from './evidence.js';
+import { type Claim, spans, withClaims } from './evidence.js';
 import { Flights } from './flights.js';
 import { answersTo, type Blockage, copyRunOf, type LoopQueue, Outbox, type OutgoingRequest } from './outbox.js';
 import { Parts } from './parts.js';

@@ -2,6 +2,7 @@
  * Evidence is what the destination has shown of a source segment: for each range of keys, the position of its last copy. Windows
  * only advance, also through splits and merges. So a view that lacks evidence from before its request proves a restore.
  */
+
 import type { DedupWindow } from '../../../modules/dedup-keys/index.js';
 import {
   comparePositions,
@@ -15,6 +16,7 @@ import {
   covers,
   coverTogether,
   type HashRange,
+  intersection,
   type OverlapSearch,
   overlapSearch,
   overlaps,
@@ -149,11 +151,6 @@ function gapsBetween(ranges: readonly HashRange[]): HashRange[] {
 /** The parts of a range that lie in none of the other ranges. */
 export function keysWithout(range: HashRange, others: readonly HashRange[]): HashRange[] {
   return rangesOf(outside([{ range }], others));
-}
-
-/** The ranges must overlap. */
-export function intersection(a: HashRange, b: HashRange): HashRange {
-  return { start: Math.max(a.start, b.start), end: Math.min(a.end, b.end) };
 }
 
 export function rangesOf(claims: readonly Ranged[]): HashRange[] {

@@ -10,7 +10,7 @@ import type { Distance, LoopParts } from './shared.js';
 const QUICK_MS = 500;
 const SLOW_MS = 1_000;
 /** A request of this part of the largest size counts as large. */
-const LARGE_PART = 3 / 4;
+export const LARGE_PART = 3 / 4;
 /** One large request, and a small one beside it. */
 const LEAST_WIDTH = 1.25;
 /** No process sends much faster. */

@@ -3,8 +3,7 @@
  * and deleted on the source. Only this shows that the first lost copy is a much later batch, which the source may well have.
  */
 import { comparePositions, type SourcePosition } from '../../../modules/entry/index.js';
-import { covers, type HashRange } from '../../../modules/ring/index.js';
-import { intersection } from './evidence.js';
+import { covers, type HashRange, intersection } from '../../../modules/ring/index.js';
 import type { Target } from './view.js';
 
 const PAUSE_MS = 1_000;

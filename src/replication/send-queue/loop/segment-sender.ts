@@ -2,10 +2,10 @@
 import { formatSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import type { MessageHashes } from '../../../modules/re-batcher/index.js';
-import { coverTogether, overlaps } from '../../../modules/ring/index.js';
+import { coverTogether, intersection, overlaps } from '../../../modules/ring/index.js';
 import type { BatchBlockage } from './blockade.js';
 import { Copier } from './copier.js';
-import { intersection, textOf } from './evidence.js';
+import { textOf } from './evidence.js';
 import { giveUpAncestors, Healer } from './healing.js';
 import { bequestOf, type Progress, withBequest } from './progress.js';
 import { giveUpPrunedParents, type PrunedSegment } from './pruned-parents.js';

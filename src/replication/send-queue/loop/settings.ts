@@ -1,5 +1,5 @@
 /** Checks the arguments of `replicateTopic`, and fills in the defaults. */
-import { checkFunction, checkInteger, checkObject, refuseArgument } from '../../../modules/errors.js';
+import { checkFunctions, checkInteger, checkObject, checkSignal, refuseArgument } from '../../../modules/errors.js';
 import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { ReplicateTopicOptions, ReplicationDestination, ReplicationSource } from './ports.js';
 
@@ -34,11 +34,11 @@ export function isForbidden({ isRequestLimitStrict, maxRequestBytes }: Settings,
 }
 
 export function checkPorts<Data>(source: ReplicationSource<Data>, destination: ReplicationDestination<Data>): void {
-  checkFunctions('source', source, ['layout', 'read', 'loadProgress', 'saveProgress']);
+  checkHostObject('source', source, ['layout', 'read', 'loadProgress', 'saveProgress']);
   if (typeof source.cluster !== 'string' || source.cluster === '') {
     refuseArgument('source.cluster', source.cluster, 'the name of this cluster');
   }
-  checkFunctions('destination', destination, ['describe', 'store']);
+  checkHostObject('destination', destination, ['describe', 'store']);
 }
 
 export function settingsOf<Data, Message>(
@@ -47,7 +47,7 @@ export function settingsOf<Data, Message>(
 ): Settings & { readonly pollMs: number } {
   checkHost(options);
   const { destinationCluster, format } = options;
-  checkFunctions('options.format', format, ['decode', 'encode', 'sizeOf']);
+  checkHostObject('options.format', format, ['decode', 'encode', 'sizeOf']);
   if (typeof destinationCluster !== 'string' || ['', sourceCluster].includes(destinationCluster)) {
     refuseArgument('options.destinationCluster', destinationCluster, 'the name of another cluster');
   }
@@ -61,10 +61,10 @@ export function settingsOf<Data, Message>(
 }
 
 export function checkHost(options: Pick<Options, 'wait' | 'onError' | 'budget' | 'signal'>): void {
-  checkFunctions('options', options, ['wait', 'onError']);
+  checkHostObject('options', options, ['wait', 'onError']);
   const { budget, signal } = options;
-  if (budget !== undefined) checkFunctions('options.budget', budget, ['acquire', 'release']);
-  if (signal !== undefined && typeof signal?.aborted !== 'boolean') refuseArgument('signal', signal, 'an AbortSignal');
+  if (budget !== undefined) checkHostObject('options.budget', budget, ['acquire', 'release']);
+  checkSignal(signal);
 }
 
 export function limitsOf(
@@ -80,7 +80,7 @@ export function limitsOf(
   };
 }
 
-export function checkFunctions<Owner>(name: string, owner: Owner, members: readonly (keyof Owner & string)[]): void {
+export function checkHostObject<Owner>(name: string, owner: Owner, members: readonly (keyof Owner & string)[]): void {
   checkObject(name, owner);
-  for (const member of members) checkFunction(`${name}.${member}`, owner[member]);
+  checkFunctions(name, owner, ...members);
 }
