@@ -2,6 +2,7 @@
 
 export * from '../modules/detached.js';
 export * from '../modules/meter.js';
+export * from './background-tasks.js';
 export * from './checksum.js';
 export * from './clock.js';
 export * from './codecs.js';
@@ -20,7 +21,6 @@ export * from './scratch-file.js';
 export * from './secrets.js';
 export * from './similar.js';
 export * from './split-hosts.js';
-export * from './tasks.js';
 export * from './timer.js';
 export * from './waiting.js';
 export * from './with-signals.js';

@@ -10,7 +10,7 @@ import {
   PLENTY,
   type SourceTest,
   type SourceTests,
-} from './source-reader.js';
+} from './checked-reader.js';
 import { check, checkEqual, needed, pause, rejects, skip, watched } from './suite/index.js';
 
 export function testSourceExtras(it: SourceTests): void {

@@ -7,8 +7,8 @@ import { hasReached, type SourcePosition } from '../modules/entry/index.js';
 import type { Evidence } from '../supervisor/core/replication/index.js';
 import type { StoredEntry } from '../supervisor/ports/index.js';
 import { withCapabilities } from '../supervisor/runtime/index.js';
-import { testSourceExtras } from './source-extras-suite.js';
 import {
+  CheckedReader,
   checkAcknowledged,
   checkOrder,
   checkSame,
@@ -17,9 +17,9 @@ import {
   evidenceOf,
   isSame,
   PLENTY,
-  Reader,
   sourceTestsOf,
-} from './source-reader.js';
+} from './checked-reader.js';
+import { testSourceExtras } from './source-extras-suite.js';
 import { raceEachStep } from './steps.js';
 import {
   check,
@@ -218,7 +218,7 @@ export function testEntrySource(
     await append(segmentId, 3);
     const all = await reader.upTo(3, segmentId);
     await split?.(segmentId);
-    const other = new Reader(await reopen(), eventually);
+    const other = new CheckedReader(await reopen(), eventually);
     const again = await (split === undefined ? other.upTo(3, segmentId) : other.toEnd(segmentId));
     checkSame(again, all, 'another process reads other entries');
     needed(split, 'split');
@@ -234,7 +234,7 @@ export function testEntrySource(
     await source.acknowledge(segmentId, last);
     await checkAcknowledged(source, segmentId, last, eventually);
     checkEqual(await other.acknowledged(segmentId), undefined, 'the acknowledgement of one remote counts for another');
-    const found = await new Reader(other, eventually).upTo(2, segmentId);
+    const found = await new CheckedReader(other, eventually).upTo(2, segmentId);
     checkSame(found, all, 'a remote cannot read the entries that another one has acknowledged');
     await other.acknowledge(segmentId, first);
     await checkAcknowledged(other, segmentId, first, eventually);

@@ -13,7 +13,7 @@ it('every part of src/supervisor/runtime has a mutant', () => {
 
 it('if an invariant breaks, simulate() reports it with a shrunk schedule of events that reproduces the failure', async () => {
   const broken = await buildSimulator({
-    file: 'supervisor/core/replication/planning/planner.ts',
+    file: 'supervisor/core/replication/planning/entry-planner.ts',
     from: 'this.lanes.enqueue(lane, laneSend);',
     to: 'this.lanes.enqueue(lane, laneSend); this.state.settle(record);',
   });

@@ -28,7 +28,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: an idle segment is never checked',
-    file: 'forwarding/core/sending/copier.ts',
+    file: 'forwarding/core/sending/source-copier.ts',
     from: 'run.every(shared.checkEveryMs, () => this.#check());',
     to: '',
     test: 'forwarding/core/forward-log.test.ts',
@@ -60,7 +60,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a lane keeps its depth after a gap',
-    file: 'forwarding/core/sending/lane.ts',
+    file: 'forwarding/core/sending/span-lane.ts',
     from: 'this.#sinceGap = 0;',
     to: '',
     test: 'forwarding/core/forward-log.test.ts',
@@ -92,7 +92,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a new call reads during the read of an aborted one',
-    file: 'forwarding/core/flow/reader.ts',
+    file: 'forwarding/core/flow/source-reader.ts',
     from: 'previous?.run.isOver',
     to: 'false',
     test: 'forwarding/core/log-changes.test.ts',
@@ -100,7 +100,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a call resolves during its read',
-    file: 'forwarding/core/flow/reader.ts',
+    file: 'forwarding/core/flow/source-reader.ts',
     from: 'await this.#reading;',
     to: '',
     test: 'forwarding/core/log-changes.test.ts',
@@ -180,7 +180,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: one late offer ends verbatim forwarding for long',
-    file: 'forwarding/core/sending/lane.ts',
+    file: 'forwarding/core/sending/span-lane.ts',
     from: 'recurs ? JOINING.again : JOINING.first',
     to: 'JOINING.again',
     test: 'forwarding/core/log-changes.test.ts',
@@ -260,7 +260,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: rejected records pause the whole segment',
-    file: 'forwarding/core/flow/backoff.ts',
+    file: 'forwarding/core/flow/write-backoff.ts',
     from: 'suspects: 256',
     to: 'suspects: 2',
     test: 'forwarding/core/rejected-records.test.ts',
@@ -300,7 +300,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a restore is compared only with the lowest segment',
-    file: 'forwarding/core/status/progress.ts',
+    file: 'forwarding/core/status/source-progress.ts',
     from: 'lowestPosition(overlapping)',
     to: 'this.cursor',
     test: 'forwarding/core/topic-status.test.ts',
@@ -308,7 +308,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: the worlds see a write that is too large',
-    file: 'forwarding/core/sending/lane.ts',
+    file: 'forwarding/core/sending/span-lane.ts',
     from: 'bytes += part.bytes',
     to: 'bytes += part.bytes / 4',
     test: 'forwarding/core/service-worlds.slow.test.ts',
@@ -316,7 +316,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: the worlds see reads beyond the limit',
-    file: 'forwarding/core/flow/reader.ts',
+    file: 'forwarding/core/flow/source-reader.ts',
     from: 'this.budget.hold(this.#share, bytes + ',
     to: 'this.budget.hold(this.#share, (bytes >> 3) + ',
     test: 'forwarding/core/service-worlds.slow.test.ts',
@@ -332,7 +332,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a new pipeline forgets the back-off',
-    file: 'forwarding/core/sending/copier.ts',
+    file: 'forwarding/core/sending/source-copier.ts',
     from: 'this.#failures = pipeline.failures;',
     to: '',
     test: 'forwarding/core/flow-control.test.ts',
@@ -340,7 +340,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: the worlds see a storm on a full disk',
-    file: 'forwarding/core/flow/backoff.ts',
+    file: 'forwarding/core/flow/write-backoff.ts',
     from: 'if (!isSuspect) return;',
     to: 'return;',
     test: 'forwarding/core/service-worlds.slow.test.ts',
@@ -396,7 +396,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a status shows an end before the confirmed position',
-    file: 'forwarding/core/sending/copier.ts',
+    file: 'forwarding/core/sending/source-copier.ts',
     from: ' && !isOutdated',
     to: '',
     test: 'forwarding/core/topic-status.test.ts',
@@ -468,7 +468,7 @@ export const FORWARDING_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'forwarding: a first retry waits for all blocked shards',
-    file: 'forwarding/core/flow/backoff.ts',
+    file: 'forwarding/core/flow/write-backoff.ts',
     from: 'later.rank === 1 || ',
     to: '',
     test: 'forwarding/core/rejected-records.test.ts',

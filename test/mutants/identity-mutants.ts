@@ -18,7 +18,7 @@ export const IDENTITY_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'identity: a later send of the same process replaces a receipt that is still needed',
-    file: 'supervisor/adapters/storage/receipts.ts',
+    file: 'supervisor/adapters/storage/broker-receipts.ts',
     from: ' || this.needed.has(other)',
     to: '',
     test: 'supervisor/adapters/storage/lost-response.test.ts',

@@ -28,7 +28,7 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'kafka: a read takes the response for another offset',
-    file: 'forwarding/kafka/wire/poller.ts',
+    file: 'forwarding/kafka/wire/fetch-poller.ts',
     from: ' || !isSamePlace(read.request, requests.get(response.partition))',
     to: '',
     test: 'forwarding/kafka/requests.test.ts',
@@ -148,7 +148,7 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'kafka: a backlog gets the short wait of live records',
-    file: 'forwarding/kafka/wire/poller.ts',
+    file: 'forwarding/kafka/wire/fetch-poller.ts',
     from: 'this.#hasBacklog() ? this.#backlogWaitMs : waitMs',
     to: 'waitMs',
     test: 'forwarding/kafka/requests.test.ts',
@@ -156,7 +156,7 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'kafka: an error quotes a secret',
-    file: 'forwarding/kafka/wire/connections.ts',
+    file: 'forwarding/kafka/wire/broker-connections.ts',
     from: 'withoutCredentials(reasonOf(error), this.#options)',
     to: 'reasonOf(error)',
     test: 'forwarding/kafka/opening.test.ts',

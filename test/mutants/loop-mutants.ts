@@ -11,7 +11,7 @@ type Row = readonly [what: string, file: string, from: string, to: string, test:
 const ROWS: readonly Row[] = [
   [
     'a confirmed copy leaves no evidence',
-    'loop/copier.ts',
+    'loop/segment-copier.ts',
     'lastConfirmed.set(target, (batches[count - 1] as RunBatch<Data>).position);',
     '',
     RESTORES,
@@ -19,7 +19,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a view leaves no evidence',
-    'loop/copier.ts',
+    'loop/segment-copier.ts',
     'this.#record(view.evidenceOf(producer, segment.range));',
     '',
     RESTORES,
@@ -131,7 +131,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a first copy does not check the ancestors',
-    'loop/copier.ts',
+    'loop/segment-copier.ts',
     'if (inherited.length === 0) return false;',
     'return false;',
     RESTORES,
@@ -148,7 +148,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a segment is drained without a last view',
-    'loop/copier.ts',
+    'loop/segment-copier.ts',
     'await this.#look();\n    if (!this.run.isOver)',
     'if (!this.run.isOver)',
     RESTORES,
@@ -197,7 +197,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a segment ends on a seal from after its read',
-    'loop/reader.ts',
+    'loop/queue-reader.ts',
     '} else if (isSealed) {',
     "} else if (this.source.segment.state === 'sealed') {",
     COPYING,
@@ -229,7 +229,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a request that has timed out is repeated at its size',
-    'loop/copier.ts',
+    'loop/segment-copier.ts',
     'this.#size.takeFailure(request.bytes);',
     '',
     COPYING,
@@ -285,7 +285,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a request follows a failed one',
-    'loop/copier.ts',
+    'loop/segment-copier.ts',
     'attempt.failure === undefined && !attempt.givesWay',
     '!attempt.givesWay',
     COPYING,

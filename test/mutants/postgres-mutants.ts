@@ -30,14 +30,14 @@ export const POSTGRES_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'destination: the first part of an offer ends its shard',
-    file: 'forwarding/postgres/parts.ts',
+    file: 'forwarding/postgres/offer-parts.ts',
     from: ' ended: undefined,',
     to: '',
     test: DECISIONS,
   },
   {
     what: 'destination: the offers of one shard use several connections at once',
-    file: 'forwarding/postgres/lanes.ts',
+    file: 'forwarding/postgres/shard-lanes.ts',
     from: 'this.#busy.get(source) ?? {',
     to: '{',
     test: DECISIONS,

@@ -5,15 +5,15 @@ import type { DestinationLayout } from './contract/destination.js';
 import type { ForwardLogResult, SourceLog, SpanDestination } from './contract/log.js';
 import type { ForwardLogOptions } from './contract/options.js';
 import { Budget } from './flow/budget.js';
-import type { Reads } from './flow/reader.js';
 import { SizeGuess } from './flow/size-guess.js';
+import type { Reads } from './flow/source-reader.js';
 import { factsOf } from './running/answers.js';
+import { checkHost, ForwardingRun, TICK_MS } from './running/forwarding-run.js';
 import { LayoutWatch } from './running/layout-watch.js';
 import { LOG_RULES } from './running/rules.js';
-import { checkHost, Run, TICK_MS } from './running/run.js';
 import type { Shared } from './running/shared.js';
 import { checkedSource, startAfterOf } from './running/source.js';
-import { Copier } from './sending/copier.js';
+import { SourceCopier } from './sending/source-copier.js';
 import { firstMemory } from './starting/start.js';
 
 /**
@@ -39,7 +39,7 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
   const source = checkedSource<Item, Whole>({ log, read: (after) => log.read(after) });
   checkFunctions('destination', destination, 'hashOf', 'positionOf', 'layout', 'storeSpan');
   checkHost(options);
-  const run = new Run(options, log.source);
+  const run = new ForwardingRun(options, log.source);
   const common = destinations.get(destination) ?? { reads: new Map() };
   destinations.set(destination, common);
   // The reader of a single log gets no `maxBytes`, so it reads whenever one byte is free.
@@ -62,7 +62,7 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
     onEnded: () => run.end(),
     describeWaitForParents: () => undefined,
   };
-  const copier = new Copier(run, source, shared, firstMemory(startAfterOf(source)));
+  const copier = new SourceCopier(run, source, shared, firstMemory(startAfterOf(source)));
   const copying = copier.copy();
   run.every(shared.checkEveryMs, () => budget.assertSums());
   run.keepTime();
@@ -74,7 +74,7 @@ export async function forwardLog<Item, Whole extends Iterable<Item> = readonly I
 interface Common {
   readonly reads: Reads;
   /** The call of `layout` that is under way, with the run that has made it. */
-  layout?: { readonly run: Run; readonly result: Promise<DestinationLayout> } | undefined;
+  layout?: { readonly run: ForwardingRun; readonly result: Promise<DestinationLayout> } | undefined;
 }
 
 const destinations = new WeakMap<object, Common>();
@@ -83,7 +83,7 @@ const destinations = new WeakMap<object, Common>();
 function readLayout(
   destination: { layout(): Promise<DestinationLayout> },
   common: Common,
-  run: Run,
+  run: ForwardingRun,
 ): Promise<DestinationLayout> {
   if (common.layout?.run.isOver === false) return common.layout.result;
   const result = (async () => destination.layout())().finally(() => {

@@ -8,9 +8,9 @@ import { Budget } from './flow/budget.js';
 import { idleAdvanceMs } from './flow/idle-advance.js';
 import { SizeGuess } from './flow/size-guess.js';
 import { Transactions } from './flow/transactions.js';
+import { checkHost, ForwardingRun, TICK_MS } from './running/forwarding-run.js';
 import { LayoutWatch } from './running/layout-watch.js';
 import { TOPIC_RULES } from './running/rules.js';
-import { checkHost, Run, TICK_MS } from './running/run.js';
 import type { Shared } from './running/shared.js';
 import { ShardList } from './sending/shard-list.js';
 
@@ -42,7 +42,7 @@ export async function forwardTopic<Item, Whole extends Iterable<Item> = readonly
   checkFunctions('destination', destination, 'hashOf', 'positionOf', 'layout', 'storeSpans');
   checkHost(options);
   if (options.onStatus !== undefined) checkFunctions('options', options, 'onStatus');
-  const run = new Run(options);
+  const run = new ForwardingRun(options);
   const maxJoinedBytes = checkInteger('maxJoinedBytes', options.maxJoinedBytes ?? 2 ** 20);
   const isNamed = options.maxJoinedBytes !== undefined;
   const sizeGuess = new SizeGuess(run, isNamed);

@@ -9,6 +9,7 @@ import {
   type TopicDestination,
   type TopicShard,
 } from '../core/index.js';
+import { ConsumerGroup } from './consumer-group.js';
 import type { BatchCodecs } from './decide/batches.js';
 import { checkForwardOptions, refuse, type Settings, settingsOf } from './decide/options.js';
 import type { StoredSource } from './decide/orphans.js';
@@ -16,7 +17,6 @@ import { hashOf } from './decide/positions.js';
 import { inOffsets } from './decide/reports.js';
 import { type Observed, Stalls } from './decide/stalls.js';
 import { EndWatch } from './end-watch.js';
-import { Group } from './group.js';
 import { GroupWatch } from './group-watch.js';
 import { IdentityCheck } from './identity-check.js';
 import { type CopyHistory, Partitions } from './partitions.js';
@@ -72,7 +72,8 @@ export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connecte
   const closing = new AbortController();
   const stalls = new Stalls();
   const reporter = new Reporter(settings.topic, settings.onError, closing, (report) => stalls.take(report));
-  const group = coordinator && new Group(coordinator, leaders, (error) => reporter.failure(error), closing.signal);
+  const group =
+    coordinator && new ConsumerGroup(coordinator, leaders, (error) => reporter.failure(error), closing.signal);
   const watch = coordinator && new GroupWatch(coordinator, settings.restartAt, reporter);
   const identity = new IdentityCheck(settings, (topicId) => cluster.isAbsent(topicId), reporter);
   const tombstones = new TombstoneWatch(() => cluster.deleteRetentionMs(settings.topic), reporter);

@@ -2,8 +2,9 @@
 import type pg from 'pg';
 import { systemClock } from '../../platform/index.js';
 import type { SpanAnswer, SpanOffer } from '../core/index.js';
+import { BorrowedConnection } from './borrowed-connection.js';
 import { concealValues } from './conceal.js';
-import { Connection } from './connection.js';
+import type { DestinationStatements } from './destination-statements.js';
 import {
   isLockTimeout,
   isOfConnection,
@@ -16,7 +17,6 @@ import { checkProgress, explainMissingTable } from './lost-progress.js';
 import type { Settings } from './options.js';
 import { areSame, expectedChanges, type Plan, planOf, sourcesOf } from './plan.js';
 import { isSwapped, PLACE, type Place, type Row, type SwappedRow } from './rows.js';
-import type { Statements } from './statements.js';
 
 /** A record for which `write` has just failed alone. */
 export interface Rejected<Item> {
@@ -60,7 +60,7 @@ export class Database<Item> {
   constructor(
     private readonly pool: pg.Pool,
     private readonly place: Place,
-    private readonly sql: Statements,
+    private readonly sql: DestinationStatements,
     private readonly settings: Settings<Item>,
   ) {}
 
@@ -70,7 +70,7 @@ export class Database<Item> {
     lane: number,
     rejected: Rejected<Item> | undefined,
   ): Promise<Committed | Failed<Item>> {
-    const connection = await Connection.borrow(this.pool, this.settings.timeoutMs);
+    const connection = await BorrowedConnection.borrow(this.pool, this.settings.timeoutMs);
     try {
       const outcome = await this.#begin(connection, offers, lane)
         .then((plan) => this.#commit(connection, plan, rejected))
@@ -95,7 +95,7 @@ export class Database<Item> {
    * The expected swap travels with the read, which saves a round trip. It counts only if the rows that were read lead
    * to exactly that swap. Otherwise the transaction begins again, with the swap that those rows need.
    */
-  async #begin(connection: Connection, offers: readonly SpanOffer<Item>[], lane: number): Promise<Begun<Item>> {
+  async #begin(connection: BorrowedConnection, offers: readonly SpanOffer<Item>[], lane: number): Promise<Begun<Item>> {
     const { sql, settings, place } = this;
     const host = { hashOf: settings.hashOf, positionOf: settings.positionOf, nowMs: Date.now() };
     const read = sql.beginAndRead(sourcesOf(offers), lane);
@@ -117,7 +117,7 @@ export class Database<Item> {
   }
 
   async #commit(
-    connection: Connection,
+    connection: BorrowedConnection,
     { batches, changes, answers, serverTimeoutMs }: Begun<Item>,
     rejected: Rejected<Item> | undefined,
   ): Promise<Committed | Failed<Item>> {
@@ -148,7 +148,7 @@ export class Database<Item> {
     }
   }
 
-  async #recover(connection: Connection, cause: unknown): Promise<void> {
+  async #recover(connection: BorrowedConnection, cause: unknown): Promise<void> {
     if (!(await connection.rollBack())) return;
     if (isOfConnection(cause)) connection.discard();
     else if (!keepsConnection(cause)) await connection.discardIfReplaceable();

@@ -3,11 +3,11 @@
  * schema, a changed name, and a copy of only the host's tables.
  */
 import { IsthmusError, show } from '../../modules/errors.js';
-import type { Connection } from './connection.js';
+import type { BorrowedConnection } from './borrowed-connection.js';
+import type { DestinationStatements } from './destination-statements.js';
 import { serverErrorOf, textOf } from './failures.js';
 import type { Settings } from './options.js';
 import type { Place } from './rows.js';
-import type { Statements } from './statements.js';
 
 const UNDEFINED_TABLE = '42P01';
 /** The source may no longer have the old records, so no remedy deletes rows. */
@@ -16,8 +16,8 @@ const IF_LOST =
 
 /** Throws if the row of the place is missing, unless `startsEmpty` is given and its tables are empty. Also throws if one cannot be read. */
 export async function checkProgress(
-  connection: Pick<Connection, 'query'>,
-  sql: Statements,
+  connection: Pick<BorrowedConnection, 'query'>,
+  sql: DestinationStatements,
   { name, startsEmpty }: Pick<Settings<unknown>, 'name' | 'startsEmpty'>,
   { index }: Place,
 ): Promise<void> {
@@ -41,8 +41,8 @@ export async function checkProgress(
 }
 
 async function hasRowsWithoutPlace(
-  connection: Pick<Connection, 'query'>,
-  sql: Statements,
+  connection: Pick<BorrowedConnection, 'query'>,
+  sql: DestinationStatements,
   table: string,
 ): Promise<boolean> {
   const [{ quoted }] = (await connection.query(sql.quoteTable(table))) as [{ quoted: string }];

@@ -4,10 +4,10 @@ import { systemClock } from '../../platform/index.js';
 import { literalQuoter, loadDriver } from '../../platform/postgres/index.js';
 import type { SpanOffer, TopicDestination } from '../core/index.js';
 import { Database } from './database.js';
-import { Lanes } from './lanes.js';
+import { DestinationStatements } from './destination-statements.js';
 import { checkedPools, checkedSettings, type PostgresDestinationOptions, type PostgresPool } from './options.js';
 import { prepare } from './prepare.js';
-import { Statements } from './statements.js';
+import { ShardLanes } from './shard-lanes.js';
 import { Writer } from './writer.js';
 
 /**
@@ -38,7 +38,7 @@ export async function openPostgresDestination<Item, Client>(
   const list = checkedPools(pools);
   const count = list.length;
   const settings = checkedSettings(options, count);
-  const sql = new Statements(settings, literalQuoter(await loadDriver()));
+  const sql = new DestinationStatements(settings, literalQuoter(await loadDriver()));
   // Without a listener, an idle connection that breaks would end the process. The pool replaces that connection.
   // A wrapper may have no events.
   for (const pool of list) if (pool.listenerCount?.('error') === 0) pool.on('error', () => undefined);
@@ -46,14 +46,14 @@ export async function openPostgresDestination<Item, Client>(
   await settings.source.onStored?.(stored);
   const databases = list.map((pool, index) => {
     const writer = new Writer(new Database(pool, { index, count }, sql, settings), settings, systemClock);
-    return new Lanes<Item>(settings.connections, (offers, lane) => writer.store(offers, lane));
+    return new ShardLanes<Item>(settings.connections, (offers, lane) => writer.store(offers, lane));
   });
   return {
     hashOf: settings.hashOf,
     positionOf: settings.positionOf,
     layout: async () => ({ partitions: count }),
     storeSpans: async (segmentId, offers) => {
-      const database = databases[checkInteger('segmentId', segmentId, 0, count - 1)] as Lanes<Item>;
+      const database = databases[checkInteger('segmentId', segmentId, 0, count - 1)] as ShardLanes<Item>;
       return database.store(offers.map(withList));
     },
   };

@@ -2,25 +2,25 @@
 import type pg from 'pg';
 import { IsthmusError } from '../../modules/errors.js';
 import { admitSpan, type SourceWindow } from '../core/index.js';
-import { Connection } from './connection.js';
+import { BorrowedConnection } from './borrowed-connection.js';
+import type { DestinationStatements } from './destination-statements.js';
 import { textOf } from './failures.js';
 import { checkProgress } from './lost-progress.js';
 import { type Settings, type StoredShard, sameDatabase } from './options.js';
 import { changesOf, type Place, type Row, windowsOf } from './rows.js';
-import type { Statements } from './statements.js';
 
 /** No database commits until all have passed, so a list of pools that is refused changes nothing. */
 export async function prepare<Item>(
   pools: readonly pg.Pool[],
-  sql: Statements,
+  sql: DestinationStatements,
   settings: Settings<Item>,
 ): Promise<StoredShard[]> {
-  const connections: Connection[] = [];
+  const connections: BorrowedConnection[] = [];
   const lowest = new Map<string, bigint>();
   try {
     for (const [index, pool] of pools.entries()) {
       const place = { index, count: pools.length };
-      const connection = await Connection.borrow(pool, settings.timeoutMs).catch(failing(index));
+      const connection = await BorrowedConnection.borrow(pool, settings.timeoutMs).catch(failing(index));
       connections.push(connection);
       for (const window of await prepareOne(connection, sql, settings, place)) {
         const position = positionOf(window, place);
@@ -39,8 +39,8 @@ export async function prepare<Item>(
 }
 
 async function prepareOne<Item>(
-  connection: Connection,
-  sql: Statements,
+  connection: BorrowedConnection,
+  sql: DestinationStatements,
   settings: Settings<Item>,
   place: Place,
 ): Promise<SourceWindow[]> {

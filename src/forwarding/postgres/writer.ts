@@ -20,8 +20,8 @@ import {
   rejectionOf,
 } from './failures.js';
 import { ListSizes } from './list-sizes.js';
+import { OfferParts } from './offer-parts.js';
 import type { Settings } from './options.js';
-import { Parts } from './parts.js';
 
 export class Writer<Item> {
   readonly #sizes: ListSizes;
@@ -39,7 +39,7 @@ export class Writer<Item> {
 
   async store(offers: readonly SpanOffer<Item>[], lane: number): Promise<readonly SpanAnswer[]> {
     const sizes = this.#sizes;
-    const parts = new Parts(offers, this.settings.positionOf);
+    const parts = new OfferParts(offers, this.settings.positionOf);
     const shards = offers.filter(({ records }) => records.length > 0).map(({ source }) => source);
     let size = sizes.firstSize(shards);
     let rejected: Rejected<Item> | undefined;

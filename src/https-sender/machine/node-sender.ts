@@ -9,7 +9,7 @@ import type { LinkCounters, RemoteCounters } from './counters.js';
 import type { SenderEffect, SenderEvent } from './events.js';
 import { Hub } from './hub.js';
 import { checkLink, checkSlab, refused } from './inputs.js';
-import { Link } from './link.js';
+import { NodeLink } from './node-link.js';
 import type { PartitionReport } from './partition-report.js';
 import { PartitionSender } from './partition-sender.js';
 import type { Jitter, RemoteLookup, StoredLink } from './ports.js';
@@ -52,7 +52,7 @@ export interface NodeReport {
 export class NodeSender {
   private readonly hub: Hub;
   private readonly remotes = new Map<string, SharedRemote>();
-  private readonly links = new Map<string, Link>();
+  private readonly links = new Map<string, NodeLink>();
   private readonly senders = new Map<string, PartitionSender>();
   private wakeAtMs: number | undefined;
 
@@ -140,10 +140,10 @@ export class NodeSender {
       return link.update(record);
     }
     this.endLink(child, link);
-    this.links.set(child, new Link(record, remote, this.hub));
+    this.links.set(child, new NodeLink(record, remote, this.hub));
   }
 
-  private endLink(child: string, link: Link | undefined): void {
+  private endLink(child: string, link: NodeLink | undefined): void {
     this.links.delete(child);
     for (const sender of link?.senders ?? []) sender.detach();
   }

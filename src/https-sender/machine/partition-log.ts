@@ -1,7 +1,7 @@
 /** Logs the stalls of one partition. A stall that needs an operator is logged once; others at most once a minute. */
 import type { PartitionLogEntry } from './events.js';
 import type { Hub, Observed } from './hub.js';
-import type { Link } from './link.js';
+import type { NodeLink } from './node-link.js';
 import type { Runnable } from './remote-health.js';
 import { type Condition, isStalled, needsFix, type StalledState } from './states.js';
 
@@ -18,7 +18,7 @@ export class PartitionLog implements Runnable {
 
   constructor(
     private readonly hub: Hub,
-    private readonly link: Link,
+    private readonly link: NodeLink,
     private readonly partition: number,
     private readonly sender: Observed,
   ) {}

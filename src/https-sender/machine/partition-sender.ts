@@ -7,8 +7,8 @@ import { act } from './actions.js';
 import type { PartitionPlace } from './events.js';
 import type { Hub } from './hub.js';
 import { KeyQueue } from './key-queue.js';
-import type { Link, LinkSender } from './link.js';
 import { LossCounter } from './lost-records.js';
+import type { LinkSender, NodeLink } from './node-link.js';
 import { PartitionLog } from './partition-log.js';
 import type { PartitionReport } from './partition-report.js';
 import type { Slab } from './ports.js';
@@ -52,7 +52,7 @@ export class PartitionSender implements QueueOwner, LinkSender, CheckAsker {
 
   constructor(
     readonly name: string,
-    readonly link: Link,
+    readonly link: NodeLink,
     readonly partition: number,
     public offset: number,
     /** The offsets from `offset` on whose records were sent or skipped before the latest read. */

@@ -1,12 +1,12 @@
 import type { Hub, Observed } from './hub.js';
-import type { Link } from './link.js';
+import type { NodeLink } from './node-link.js';
 import type { PartitionLog } from './partition-log.js';
 import type { RefusedRecord } from './refused-record.js';
 import type { StalledState } from './states.js';
 
 export interface QueueOwner extends Observed {
   readonly hub: Hub;
-  readonly link: Link;
+  readonly link: NodeLink;
   readonly partition: number;
   readonly log: PartitionLog;
   /** True if the partition's unsent records will be dropped from memory once in-flight requests finish. Blocks new requests. */

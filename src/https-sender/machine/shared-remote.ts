@@ -10,11 +10,11 @@ import {
   overfullBatchRequest,
 } from './capabilities.js';
 import { count, RemoteCounters } from './counters.js';
+import { FlightSlots } from './flight-slots.js';
 import type { Hub } from './hub.js';
 import { DEFAULT_LIMITS } from './limits.js';
 import type { HttpOutcome, RemoteLookup, SenderRequest } from './ports.js';
 import { type RemoteFailure, RemoteHealth } from './remote-health.js';
-import { Slots } from './slots.js';
 
 const INCONCLUSIVE_RETRY_MS = 30_000;
 
@@ -25,7 +25,7 @@ export class SharedRemote {
   credential = '';
   readonly health: RemoteHealth;
   announcedState: RemoteFailure | undefined;
-  readonly slots = new Slots();
+  readonly slots = new FlightSlots();
   readonly counters = new RemoteCounters();
   private known: Capabilities | undefined;
   private wasLimited = false;

@@ -24,8 +24,8 @@ const WITHOUT_POSTURE: readonly Change[] = ['pause', 'skip', 'remote_delete'];
 const WITH_PASSWORD: readonly Change[] = ['create', 'password_change'];
 
 export class WriteRules {
-  private readonly linkChanges = new Pace(60);
-  private readonly remoteChanges = new Pace(10);
+  private readonly linkChanges = new WritePace(60);
+  private readonly remoteChanges = new WritePace(10);
 
   constructor(
     private readonly parts: SenderParts,
@@ -74,7 +74,7 @@ function unmet(name: RuleClass, members: readonly string[]): LinkRefusal {
   return { ...refused(412, `members do not meet a requirement: ${name}`), class: name, members };
 }
 
-class Pace {
+class WritePace {
   private takenMs: number[] = [];
 
   constructor(private readonly most: number) {}

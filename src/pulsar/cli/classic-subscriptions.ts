@@ -9,23 +9,23 @@ import type { ClassicSubscription } from '../classic/decide/index.js';
 import { classicNames } from '../classic/topics/index.js';
 import { isUnrelatedTopic } from '../classic/verify/index.js';
 import type { Call } from './arguments.js';
-import type { Cluster } from './cluster.js';
 import { type Config, isPattern, matches, namespaceOf } from './config/index.js';
+import type { ConfiguredCluster } from './configured-cluster.js';
 import type { Report } from './jobs.js';
 import { namedAmong, namesPattern } from './targets.js';
 
 export interface ClassicMove {
   readonly call: Call;
   readonly config: Config;
-  readonly clusters: ReadonlyMap<string, Cluster>;
-  readonly source: Cluster;
-  readonly destination: Cluster;
+  readonly clusters: ReadonlyMap<string, ConfiguredCluster>;
+  readonly source: ConfiguredCluster;
+  readonly destination: ConfiguredCluster;
   /** False if the user has named one subscription of one topic. */
   readonly isMany: boolean;
 }
 
 /** The classic topics of a cluster that a call names. An entry of `topics` or `moves` needs one of `classicTopics` too. */
-export async function classicTargets(call: Call, config: Config, cluster: Cluster) {
+export async function classicTargets(call: Call, config: Config, cluster: ConfiguredCluster) {
   const entries = config.classicTopics ?? new Map();
   const others = [...config.topics.keys(), ...(config.moves?.keys() ?? [])];
   const isClassic = (topic: string) =>

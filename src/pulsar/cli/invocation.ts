@@ -3,8 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { MemoryBudget } from '../../supervisor/core/replication/index.js';
 import type { Call } from './arguments.js';
-import { Cluster } from './cluster.js';
 import { type Config, ConfigError, loadConfig } from './config/index.js';
+import { ConfiguredCluster } from './configured-cluster.js';
 import type { Print } from './output.js';
 import type { Terminal } from './terminal.js';
 
@@ -24,9 +24,9 @@ export function readConfig({ call: { config: file, command, suggest }, print }: 
 }
 
 /** Creates an object for each configured cluster. Reads the files that the configuration names, but does not connect yet. */
-export function openClusters(config: Config): ReadonlyMap<string, Cluster> {
+export function openClusters(config: Config): ReadonlyMap<string, ConfiguredCluster> {
   try {
-    const clusters = Array.from(config.clusters, ([name, one]) => new Cluster(name, one, config));
+    const clusters = Array.from(config.clusters, ([name, one]) => new ConfiguredCluster(name, one, config));
     for (const cluster of clusters) cluster.keepApartFrom(clusters);
     return new Map(clusters.map((cluster) => [cluster.name, cluster]));
   } catch (error) {
@@ -37,7 +37,7 @@ export function openClusters(config: Config): ReadonlyMap<string, Cluster> {
 /** Does the work of a command on the configured clusters, and closes them. */
 export async function withClusters<T>(
   invocation: Invocation,
-  work: (config: Config, clusters: ReadonlyMap<string, Cluster>) => Promise<T>,
+  work: (config: Config, clusters: ReadonlyMap<string, ConfiguredCluster>) => Promise<T>,
 ): Promise<T> {
   const config = readConfig(invocation);
   // A name of its own keeps the command from clashing with a running `isthmus run`.

@@ -23,7 +23,7 @@ import { applicationSubscriptions } from '../adapter/cluster/index.js';
 import { pulsarSubscriptions } from '../adapter/index.js';
 import { type ClassicSubscription, isSynced } from '../classic/decide/index.js';
 import { type ClassicMove, isByPattern, isDeclared, whyUnrelated } from './classic-subscriptions.js';
-import type { Cluster } from './cluster.js';
+import type { ConfiguredCluster } from './configured-cluster.js';
 import type { Closing } from './jobs.js';
 
 export interface Cover {
@@ -76,7 +76,7 @@ export async function classicCover(move: ClassicMove, topic: string): Promise<Co
 }
 
 /** Undefined if the cluster lacks the topic. */
-async function classicSubscriptions(cluster: Cluster, topic: string) {
+async function classicSubscriptions(cluster: ConfiguredCluster, topic: string) {
   // Statistics would load a topic without subscriptions, and the broker would then delete it.
   const cursors = await cluster.classicTopics.storedCursors(topic);
   if (cursors === undefined) return undefined;
@@ -97,14 +97,18 @@ export async function strandedMirrors(
   return mirrors.filter((name) => isWanted(name) && !names.includes(name)).sort();
 }
 
-async function classicMirrors(standby: Cluster, topic: string, active: string): Promise<readonly string[]> {
+async function classicMirrors(standby: ConfiguredCluster, topic: string, active: string): Promise<readonly string[]> {
   const isStandby = (one: ClassicSubscription) => [...one.values()].some(({ role }) => role?.active === active);
   return [...((await classicSubscriptions(standby, topic)) ?? [])].flatMap(([name, one]) =>
     isStandby(one) ? name : [],
   );
 }
 
-async function scalableMirrors({ state }: Cluster, topic: string, active: string): Promise<readonly string[]> {
+async function scalableMirrors(
+  { state }: ConfiguredCluster,
+  topic: string,
+  active: string,
+): Promise<readonly string[]> {
   const stored = [...(await state.loadRoles(topic))];
   return stored.flatMap(([name, roles]) => (CLUSTER_ROLES.parse(roles).active === active ? name : []));
 }

@@ -6,7 +6,7 @@ import { subscriptionsFor } from '../../supervisor/core/selection/index.js';
 import { directionsTo, topicsOn } from '../adapter/cluster/index.js';
 import { UsageError } from './arguments.js';
 import { type ClassicMove, classicTargets, wrongNames } from './classic-subscriptions.js';
-import type { Cluster } from './cluster.js';
+import type { ConfiguredCluster } from './configured-cluster.js';
 import type { Invocation } from './invocation.js';
 import type { Job, Report } from './jobs.js';
 import { type Cover, classicCover, scalableCover, strandedMirrors } from './subscription-cover.js';
@@ -81,7 +81,7 @@ export async function findJobs(
 type Ends = Omit<Move, 'isMany'>;
 
 /** What one of the two clusters has of the topics. Each can have some that the other lacks. */
-async function targetsOn(ends: Ends, cluster: Cluster) {
+async function targetsOn(ends: Ends, cluster: ConfiguredCluster) {
   const { call, config, destination } = ends;
   const { topics: classic, leftOut } = await classicTargets(call, config, cluster);
   const mayBeScalable = config.topics.size > 0 || (cluster === destination && classic.length === 0);
@@ -93,7 +93,7 @@ async function targetsOn(ends: Ends, cluster: Cluster) {
 }
 
 /** The scalable topics that are replicated between the two clusters, in either direction. Only `cluster` is contacted. */
-async function sharedTopics({ config, source, destination }: Ends, cluster: Cluster) {
+async function sharedTopics({ config, source, destination }: Ends, cluster: ConfiguredCluster) {
   const [started, present] = await Promise.all([
     cluster === destination ? directionsTo(destination) : [],
     topicsOn(cluster, config).catch(messageOf),

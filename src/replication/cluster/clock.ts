@@ -2,7 +2,7 @@
 import { IsthmusError, messageOf, show } from '../../modules/errors.js';
 import { type TaskHost, Tasks } from '../../modules/tasks/index.js';
 import type { ReplicationReportListener } from '../send-queue/index.js';
-import { Run, type SharedClock, Turns } from '../send-queue/internal.js';
+import { LoopRun, ReadTurns, type SharedClock } from '../send-queue/internal.js';
 import type { ClusterReport } from './status.js';
 
 /** Where something has happened, and why. */
@@ -14,7 +14,7 @@ const WINDOW_MS = 60_000;
 const TOPICS_PER_WINDOW = 10;
 
 export class ClusterClock extends Tasks<ClusterReport, ReportFacts> {
-  readonly #forLoops: SharedClock = { time: this.time, turns: new Turns(() => this.pause()) };
+  readonly #forLoops: SharedClock = { time: this.time, turns: new ReadTurns(() => this.pause()) };
   readonly #awaited = new Set<(error: Error) => void>();
   /** The repeated failures that have been reported since `sinceMs`. */
   #window = { sinceMs: 0, ofTopics: new Set<string>(), others: new Set<string>() };
@@ -39,9 +39,9 @@ export class ClusterClock extends Tasks<ClusterReport, ReportFacts> {
   }
 
   /** A run on this clock that ends on its own. */
-  newRun(place: ReportFacts, onError: ReplicationReportListener): Run {
+  newRun(place: ReportFacts, onError: ReplicationReportListener): LoopRun {
     const { wait, signal } = this.host;
-    return new Run({ wait, signal, onError }, { name: placeOf(place), clock: this.#forLoops });
+    return new LoopRun({ wait, signal, onError }, { name: placeOf(place), clock: this.#forLoops });
   }
 
   /** Rejects at the end of the replication, after which no wait of this clock resolves. */

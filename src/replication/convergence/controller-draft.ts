@@ -5,7 +5,7 @@ import type { ControllerEffect, ControllerReport, ControllerState, PeerRecord } 
 /** New values for some fields of an object. To remove the value of a field, set it to undefined. */
 type Change<T> = { readonly [K in keyof T]?: T[K] | undefined };
 
-export abstract class Draft {
+export abstract class ControllerDraft {
   readonly effects: ControllerEffect[] = [];
   readonly state: ControllerState;
   readonly peers: Map<string, PeerRecord>;

@@ -3,14 +3,14 @@ import { boundariesOf } from '../../modules/join-lattice/internal.js';
 import type { NextShape } from '../../modules/merge-rule/index.js';
 import { type ColdMarks, NO_MARKS, siblingBoundaries } from '../../modules/merge-rule/index.js';
 import { both, standingMarks, without } from '../../modules/merge-rule/internal.js';
-import type { Draft } from './controller-draft.js';
+import type { ControllerDraft } from './controller-draft.js';
 import { joinedBase, markableShape, statedShape } from './statement.js';
 
 /**
  * Drops the cold marks of removed boundaries, so that a boundary that is added again starts unmarked. Also drops the cold marks
  * of segment boundaries that no longer separate siblings.
  */
-export function dropFallenMarks(draft: Draft): void {
+export function dropFallenMarks(draft: ControllerDraft): void {
   const shape = statedShape(draft.state);
   const markable = markableShape(draft.state);
   const base = joinedBase(draft.state);
@@ -21,12 +21,12 @@ export function dropFallenMarks(draft: Draft): void {
 }
 
 /** Drops the cold marks between segments that will not be siblings in the next layout, because only siblings can merge. */
-export function dropMarksBetweenNoSiblings(draft: Draft, { shape, base }: NextShape): void {
+export function dropMarksBetweenNoSiblings(draft: ControllerDraft, { shape, base }: NextShape): void {
   const staying = without(boundariesOf(shape), siblingBoundaries(shape, base));
   keepMarks(draft, (marks) => ({ ...marks, segments: without(marks.segments, staying) }));
 }
 
-function keepMarks(draft: Draft, standing: (marks: ColdMarks) => ColdMarks): void {
+function keepMarks(draft: ControllerDraft, standing: (marks: ColdMarks) => ColdMarks): void {
   const { policyMarks, manualMarks } = draft.state;
   if (policyMarks !== undefined) draft.set({ policyMarks: standing(policyMarks) });
   if (manualMarks === NO_MARKS) return;
@@ -37,6 +37,6 @@ function keepMarks(draft: Draft, standing: (marks: ColdMarks) => ColdMarks): voi
   setManualMarks(draft, kept);
 }
 
-export function setManualMarks(draft: Draft, marks: ColdMarks): void {
+export function setManualMarks(draft: ControllerDraft, marks: ColdMarks): void {
   draft.set({ manualMarks: marks.segments.length + marks.buckets.length === 0 ? NO_MARKS : marks });
 }

@@ -3,7 +3,7 @@ import { show } from '../../modules/errors.js';
 import { isNewer, type PeerState, PROTOCOL_VERSION, standingMarks } from '../../modules/merge-rule/internal.js';
 import { unionBoundaries } from '../../modules/ring/index.js';
 import { foldLimits } from './caps.js';
-import type { Draft } from './controller-draft.js';
+import type { ControllerDraft } from './controller-draft.js';
 import type { ControllerEvent, PeerRecord } from './controller-state.js';
 import type { ExchangeResult } from './exchange.js';
 import { joinedBase, statedMarks, statedShape } from './statement.js';
@@ -27,7 +27,7 @@ export function newRecord(cluster: string, sinceMs: number): PeerRecord {
   };
 }
 
-export function takePush(draft: Draft, requestId: number, from: string, state: PeerState): void {
+export function takePush(draft: ControllerDraft, requestId: number, from: string, state: PeerState): void {
   const { term } = draft.state;
   const record = draft.state.peers.get(from);
   if (record === undefined || state.cluster !== from) {
@@ -49,13 +49,13 @@ export function takePush(draft: Draft, requestId: number, from: string, state: P
   draft.reconcile();
 }
 
-function refuseStranger(draft: Draft, requestId: number, cluster: string): void {
+function refuseStranger(draft: ControllerDraft, requestId: number, cluster: string): void {
   const message = `${show(cluster)} is not in the replication set of this topic`;
   draft.effects.push({ type: 'answer', requestId, result: { error: { code: 'notMember', message } } });
 }
 
 /** Records the layout state received from a peer, unless it is stale or a duplicate. Returns true if it was recorded. */
-function learn(draft: Draft, record: PeerRecord, state: PeerState): boolean {
+function learn(draft: ControllerDraft, record: PeerRecord, state: PeerState): boolean {
   const { cluster, state: known } = record;
   if (known !== undefined && !isNewer(state, known) && state.revision - known.revision < OUTDATED_MS) {
     // `revision` increases with every message from the peer. If a later message has a lower layout epoch, the peer's layout was
@@ -78,7 +78,7 @@ function learn(draft: Draft, record: PeerRecord, state: PeerState): boolean {
 }
 
 /** Ignores the initial segment boundaries that a peer reports for the topic, if adding them would exceed the segment limit. */
-function withinLimit(draft: Draft, state: PeerState): PeerState {
+function withinLimit(draft: ControllerDraft, state: PeerState): PeerState {
   const { base = [], ...others } = state;
   const known = joinedBase(draft.state);
   const joined = unionBoundaries(known, base);
@@ -88,7 +88,7 @@ function withinLimit(draft: Draft, state: PeerState): PeerState {
 }
 
 export function takeAnswer(
-  draft: Draft,
+  draft: ControllerDraft,
   peer: string,
   pushId: number,
   result: Omit<ExchangeResult, 'topic'>,
@@ -111,7 +111,7 @@ export function takeAnswer(
   if (learnt || record.unsupported) draft.reconcile();
 }
 
-export function takeFailedPush(draft: Draft, event: Extract<ControllerEvent, { type: 'pushFailed' }>): void {
+export function takeFailedPush(draft: ControllerDraft, event: Extract<ControllerEvent, { type: 'pushFailed' }>): void {
   const { peer, pushId, reason, unsupported, random } = event;
   const record = draft.state.peers.get(peer);
   if (record?.inFlight?.pushId !== pushId) return;
@@ -124,12 +124,12 @@ export function takeFailedPush(draft: Draft, event: Extract<ControllerEvent, { t
   if (!record.unsupported) draft.reconcile();
 }
 
-function retryLater(draft: Draft, { cluster, attempts }: PeerRecord, random: number): void {
+function retryLater(draft: ControllerDraft, { cluster, attempts }: PeerRecord, random: number): void {
   draft.setPeer(cluster, { attempts: attempts + 1, retryAtMs: draft.retryTime(attempts, random) });
 }
 
 /** Sends a pending layout update to a peer, unless an earlier update is in flight or a retry backoff is running. */
-export function push(draft: Draft, cluster: string): void {
+export function push(draft: ControllerDraft, cluster: string): void {
   const record = draft.state.peers.get(cluster);
   if (record === undefined || !record.dirty || record.inFlight !== undefined) return;
   if (record.unsupported && !draft.isAntiEntropy) return;
@@ -141,7 +141,7 @@ export function push(draft: Draft, cluster: string): void {
   draft.effects.push({ type: 'push', peer: cluster, pushId, state });
 }
 
-function ownState(draft: Draft, receiver: string): PeerState {
+function ownState(draft: ControllerDraft, receiver: string): PeerState {
   draft.set({ revision: Math.max(draft.state.revision + 1, draft.nowMs) });
   const { options, term, layout, revision } = draft.state;
   const base = joinedBase(draft.state);
@@ -163,16 +163,16 @@ function ownState(draft: Draft, receiver: string): PeerState {
   };
 }
 
-function answer(draft: Draft, requestId: number, peer: string, error?: ExchangeResult['error']): void {
+function answer(draft: ControllerDraft, requestId: number, peer: string, error?: ExchangeResult['error']): void {
   const state = ownState(draft, peer);
   draft.effects.push({ type: 'answer', requestId, result: error === undefined ? { state } : { state, error } });
 }
 
-export function answerFailed(draft: Draft): void {
+export function answerFailed(draft: ControllerDraft): void {
   answerAll(draft, { code: 'failed', message: `the layout could not be changed: ${draft.state.changeError}` });
 }
 
-export function answerAll(draft: Draft, error?: ExchangeResult['error']): void {
+export function answerAll(draft: ControllerDraft, error?: ExchangeResult['error']): void {
   const { waiting } = draft.state;
   draft.set({ waiting: [] });
   const { foldLimit, bucketLimit } = foldLimits(draft.state);
@@ -184,7 +184,7 @@ export function answerAll(draft: Draft, error?: ExchangeResult['error']): void {
   }
 }
 
-export function changeMembers(draft: Draft, members: readonly string[]): void {
+export function changeMembers(draft: ControllerDraft, members: readonly string[]): void {
   const { peers } = draft;
   for (const cluster of [...peers.keys()]) if (!members.includes(cluster)) peers.delete(cluster);
   for (const cluster of members) if (!peers.has(cluster)) peers.set(cluster, newRecord(cluster, draft.nowMs));

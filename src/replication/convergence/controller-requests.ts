@@ -12,7 +12,7 @@ import {
 } from '../../modules/merge-rule/internal.js';
 import { equalBoundaries, FULL_RANGE, overlaps, unionBoundaries } from '../../modules/ring/index.js';
 import { effectiveCaps } from './caps.js';
-import type { Draft } from './controller-draft.js';
+import type { ControllerDraft } from './controller-draft.js';
 import { setManualMarks } from './controller-marks.js';
 import type { ManualOperation } from './controller-state.js';
 import type { PolicyDecision } from './policy.js';
@@ -20,7 +20,7 @@ import { heardStates, joinedBase, markableShape, statedShape, unheardPeers } fro
 import { excessOf, splitWish, wishOf } from './wish.js';
 
 /** Starts a split or bucket change that the auto-scaling policy has requested, if it is currently allowed. */
-export function act(draft: Draft, action: NonNullable<PolicyDecision['action']>): void {
+export function act(draft: ControllerDraft, action: NonNullable<PolicyDecision['action']>): void {
   const { layout, options, peers, isChanging, goal, wish: asked } = draft.state;
   // Skip the split or bucket change, because another layout change is in progress. The policy decides again after that change.
   if (isChanging || goal !== undefined || asked !== undefined) return;
@@ -38,7 +38,7 @@ export function act(draft: Draft, action: NonNullable<PolicyDecision['action']>)
   draft.set({ wish });
 }
 
-export function operate(draft: Draft, operation: ManualOperation): void {
+export function operate(draft: ControllerDraft, operation: ManualOperation): void {
   const { layout, manualMarks } = draft.state;
   const shape = statedShape(draft.state);
   switch (operation.type) {
@@ -76,7 +76,7 @@ export function operate(draft: Draft, operation: ManualOperation): void {
 }
 
 /** Sets a segment's bucket boundaries to `splits`. New boundaries are added at once; obsolete ones get a cold mark. */
-function rebucket(draft: Draft, segmentId: number, splits: readonly number[]): void {
+function rebucket(draft: ControllerDraft, segmentId: number, splits: readonly number[]): void {
   const { layout, manualMarks } = draft.state;
   const shape = statedShape(draft.state);
   const segment = layout.segments.get(segmentId);
@@ -98,7 +98,7 @@ function rebucket(draft: Draft, segmentId: number, splits: readonly number[]): v
  * Queues boundaries that an operator wants to add. They stay queued across failed layout changes. Throws if they would exceed
  * this cluster's segment or bucket limit.
  */
-function ask(draft: Draft, wish: ShapeDifference): void {
+function ask(draft: ControllerDraft, wish: ShapeDifference): void {
   const { segments, buckets } = draft.state.wish ?? { segments: [], buckets: [] };
   const before = withAdded(statedShape(draft.state), { segments, buckets });
   const excess = excessOf(before, withAdded(before, wish), draft.state.options.caps);

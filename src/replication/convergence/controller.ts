@@ -19,7 +19,7 @@ import {
 import { unionBoundaries } from '../../modules/ring/index.js';
 import { applyShape, goalShape, planOperations } from '../layout-changes/index.js';
 import { foldLimits } from './caps.js';
-import { Draft } from './controller-draft.js';
+import { ControllerDraft } from './controller-draft.js';
 import { dropFallenMarks, dropMarksBetweenNoSiblings, setManualMarks } from './controller-marks.js';
 import {
   answerAll,
@@ -90,7 +90,7 @@ function isRestored(layout: Layout, known: Layout): boolean {
   return layout.nextSegmentId !== known.nextSegmentId || !equalShapes(shapeOf(layout), shapeOf(known));
 }
 
-class Step extends Draft {
+class Step extends ControllerDraft {
   handle(event: ControllerEvent): void {
     switch (event.type) {
       case 'tick':

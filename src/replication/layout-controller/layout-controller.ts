@@ -8,6 +8,7 @@ import { IsthmusError, show } from '../../modules/errors.js';
 import { hasGoneBack, hasShape, type Layout } from '../../modules/layout/index.js';
 import { NO_MARKS, type PeerState } from '../../modules/merge-rule/internal.js';
 import {
+  BackgroundTasks,
   detached,
   EventStream,
   Notifier,
@@ -15,7 +16,6 @@ import {
   retry,
   systemClock,
   systemRandom,
-  Tasks,
   Timer,
 } from '../../platform/index.js';
 import type { Clock, Random } from '../../platform/ports/index.js';
@@ -81,7 +81,7 @@ class TopicController implements LayoutController {
   private readonly clock: Clock;
   private readonly random: Random;
   private readonly events = new EventStream<LayoutControllerEvent>();
-  private readonly tasks: Tasks;
+  private readonly tasks: BackgroundTasks;
   private readonly requests = new Map<number, (result: Omit<ExchangeResult, 'topic'>) => void>();
   private nextRequestId = 1;
   private readonly pushes: Pushes;
@@ -99,7 +99,7 @@ class TopicController implements LayoutController {
     this.random = ports.random ?? systemRandom;
     this.members = detached(options.members);
     this.pushes = new Pushes(ports.channel, options.topic, this.clock, this.random);
-    this.tasks = new Tasks();
+    this.tasks = new BackgroundTasks();
     this.timer = new Timer(this.clock, () => this.dispatch({ type: 'tick', nowMs: this.clock.now() }));
   }
 

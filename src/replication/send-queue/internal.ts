@@ -4,13 +4,14 @@ export { type BatchBlockage, UnwritableDestination } from './loop/blockade.js';
 export { somewhereBefore } from './loop/evidence.js';
 export { isSkipped, reasonNotCopied, startingAfter, withSkipped } from './loop/exclusions.js';
 export { LARGE_PART } from './loop/flights.js';
+export { LoopRun, type SharedClock } from './loop/loop-run.js';
 export { MemoryPool } from './loop/memory-pool.js';
 export { Overtaking } from './loop/overtaking.js';
 export { formatProgress, NO_PROGRESS, type Progress, parseProgress } from './loop/progress.js';
 export { NO_BYTE_LIMIT, ReadHabit } from './loop/read-habit.js';
+export { ReadTurns } from './loop/read-turns.js';
 export { ResumingSearch } from './loop/resuming-search.js';
 export { RoundTrip } from './loop/round-trip.js';
-export { Run, type SharedClock } from './loop/run.js';
 export { type CopyRun, dataOf, firstOfRuns, type RunRequest, restOfRuns } from './loop/runs.js';
 export {
   lacksCopies,
@@ -24,6 +25,5 @@ export { COPY_BYTES, checkHost, checkHostObject, type Limits, limitsOf, REQUESTS
 export type { LoopDestination, LoopParts, LoopSource } from './loop/shared.js';
 export { SharedCall } from './loop/shared-call.js';
 export { TopicLoop } from './loop/topic-loop.js';
-export { Turns } from './loop/turns.js';
 export { checkCount } from './receiver/checks.js';
 export { describeLayout } from './receiver/describe-segments.js';

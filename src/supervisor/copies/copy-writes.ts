@@ -8,7 +8,7 @@ import type { CopyStore, SendResult } from '../ports/index.js';
 import { admit, SEALED } from './window-remote.js';
 
 /** Runs the work of each key one at a time. */
-export class Turns<Key> {
+export class KeyTurns<Key> {
   private readonly running = new Map<Key, Sequence>();
 
   run<T>(key: Key, work: () => Promise<T>): Promise<T> {

@@ -8,12 +8,12 @@ import {
   checkCopyStore,
   firstSends,
   isRecreated,
+  KeyTurns,
   queuedProducer,
   RECREATED,
   SEALED,
   STORE_LIMIT,
   storeNew,
-  Turns,
   unavailable,
   watermarkIn,
   withoutReadBack,
@@ -25,7 +25,7 @@ const WRITE_LIMITS = { maxEntries: 1_000, maxBytes: 4 * 1024 * 1024 };
 
 /** What all senders to one store share. A write replaces the whole dedup window, so the writes to a segment take turns. */
 interface Receiver {
-  readonly turns: Turns<number>;
+  readonly turns: KeyTurns<number>;
   readonly producers: Set<string>;
 }
 
@@ -45,7 +45,7 @@ const RECEIVERS = new WeakMap<CopyStore, Receiver>();
 export function directRemote(cluster: string, copies: CopyStore): (from: string) => RemoteTopic {
   checkName('cluster', cluster);
   checkCopyStore(copies);
-  const receiver = RECEIVERS.get(copies) ?? { turns: new Turns(), producers: new Set() };
+  const receiver = RECEIVERS.get(copies) ?? { turns: new KeyTurns(), producers: new Set() };
   RECEIVERS.set(copies, receiver);
   return (from) => remoteTopic(cluster, checkName('from', from), copies, receiver);
 }

@@ -4,7 +4,7 @@
  */
 
 import { messageOf } from '../../modules/errors.js';
-import { Backoff, EventStream, Notifier, systemClock, Tasks, Timer } from '../../platform/index.js';
+import { BackgroundTasks, Backoff, EventStream, Notifier, systemClock, Timer } from '../../platform/index.js';
 import { newCounters } from '../core/replication/index.js';
 import {
   CREATION_REASONS,
@@ -129,7 +129,7 @@ class RunningTopicCreator implements TopicCreator {
   private readonly timer: Timer;
   private readonly events = new EventStream<TopicCreatorEvent>();
   private readonly decided = new Notifier();
-  private readonly tasks: Tasks;
+  private readonly tasks: BackgroundTasks;
   private readonly queue: CreationEvent[] = [];
   private isStepping = false;
   private isStarted = false;
@@ -150,7 +150,7 @@ class RunningTopicCreator implements TopicCreator {
     this.random = random;
     this.local = new ClusterAdmin(ports.local, clock, callLimitMs);
     this.remote = new ClusterAdmin(ports.remote, clock, callLimitMs);
-    this.tasks = new Tasks();
+    this.tasks = new BackgroundTasks();
     this.timer = new Timer(clock, () => this.dispatch({ type: 'tick' }));
     const { state, effects } = startCreation(options);
     this.state = state;

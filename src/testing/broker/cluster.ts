@@ -2,8 +2,8 @@
 import { checkList, IsthmusError, messageOf, show } from '../../modules/errors.js';
 import type { Shape } from '../../modules/join-lattice/index.js';
 import { type ClusterName, othersOf } from './history.js';
+import type { HistoryPace } from './history-pace.js';
 import type { BrokerJudge, Place, Producer } from './judge.js';
-import type { Pace } from './pace.js';
 import { type BrokerProcess, type BrokerSetup, type BrokerTopics, checkBroker, type OpenBroker } from './setup.js';
 import { Injected, StoreFaults } from './store-faults.js';
 
@@ -37,7 +37,7 @@ export class BrokerCluster {
   constructor(
     readonly name: ClusterName,
     readonly setup: BrokerSetup<object>,
-    private readonly world: { readonly pace: Pace; readonly judge: BrokerJudge; readonly send: Send },
+    private readonly world: { readonly pace: HistoryPace; readonly judge: BrokerJudge; readonly send: Send },
   ) {
     this.faults = new StoreFaults(world.pace);
     setup.intercept?.(this.faults.step);

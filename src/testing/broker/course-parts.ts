@@ -11,7 +11,7 @@ import {
   type Step,
   type Target,
 } from './history.js';
-import type { LinkFault } from './link.js';
+import type { LinkFault } from './simulated-link.js';
 
 export const request = upTo(840);
 

@@ -26,7 +26,7 @@ import {
 } from './course-parts.js';
 import { factCourses } from './fact-courses.js';
 import { type Action, type History, type Hook, KEYS } from './history.js';
-import { LINK_FAULTS } from './link.js';
+import { LINK_FAULTS } from './simulated-link.js';
 import { topicCourses } from './topic-courses.js';
 
 function course(weight: number, ...parts: readonly Part[]): (readonly Part[])[] {

@@ -1,6 +1,6 @@
 /** The steps of a history of `testBroker`. All faults are steps, so a history without its needless steps explains a failure. */
 import type { Shape } from '../../modules/join-lattice/index.js';
-import type { LinkFault } from './link.js';
+import type { LinkFault } from './simulated-link.js';
 
 export const CLUSTERS = ['east', 'west', 'north'] as const;
 export type ClusterName = (typeof CLUSTERS)[number];

@@ -1,5 +1,5 @@
 /** Fails and holds the statements of one cluster's store, through the hooks `intercept` and `interceptDecode`. */
-import { type Pace, turn } from './pace.js';
+import { type HistoryPace, turn } from './history-pace.js';
 
 /** An error that the test has caused. */
 export class Injected extends Error {}
@@ -37,7 +37,7 @@ export class StoreFaults {
   private readonly calls: string[] = [];
   private sparedCalls = 0;
 
-  constructor(private readonly pace: Pace) {}
+  constructor(private readonly pace: HistoryPace) {}
 
   /** True from the statement at which the process has crashed, until `revive`. */
   get isCrashed(): boolean {

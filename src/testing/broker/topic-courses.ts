@@ -2,7 +2,7 @@
 import { type Chance, either, listOf, oneOf, someOf } from './chance.js';
 import { anyTime, atOnce, calm, type Part, perhaps, plain, request, soon, strike, write } from './course-parts.js';
 import { type Action, FURTHER_TOPICS, type Hook, KEYS } from './history.js';
-import { LINK_FAULTS } from './link.js';
+import { LINK_FAULTS } from './simulated-link.js';
 
 function writeIn(topic: string): Chance<Action> {
   return (random) => ({ type: 'writeTopic', topic, keys: listOf(oneOf(...KEYS), 1, 3)(random) });

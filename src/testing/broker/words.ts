@@ -9,7 +9,7 @@ import {
   type Step,
   type Target,
 } from './history.js';
-import type { LinkFault } from './link.js';
+import type { LinkFault } from './simulated-link.js';
 
 const FATES: Readonly<Record<LinkFault, string>> = {
   loseRequest: 'will be lost',

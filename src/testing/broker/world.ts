@@ -14,10 +14,10 @@ import {
   shapeOfForm,
   type Target,
 } from './history.js';
+import { atMost, HistoryPace } from './history-pace.js';
 import { BrokerJudge } from './judge.js';
-import { Link } from './link.js';
-import { atMost, Pace } from './pace.js';
 import type { BrokerSetup } from './setup.js';
+import { SimulatedLink } from './simulated-link.js';
 import { LOOPS } from './store-faults.js';
 import { FurtherTopics } from './topics.js';
 
@@ -47,10 +47,10 @@ const LONGEST_TICK_MS = 1_000;
 const CLOCK_STEP_MS = 5;
 
 export class BrokerWorld {
-  readonly pace: Pace;
+  readonly pace: HistoryPace;
   readonly clusters: Readonly<Record<ClusterName, BrokerCluster>>;
   /** By the caller, and then by the cluster that it calls. */
-  private readonly links: Readonly<Record<ClusterName, Readonly<Record<ClusterName, Link>>>>;
+  private readonly links: Readonly<Record<ClusterName, Readonly<Record<ClusterName, SimulatedLink>>>>;
   private readonly judge: BrokerJudge;
   private readonly topics: FurtherTopics;
   private readonly patienceMs: number | undefined;
@@ -63,8 +63,8 @@ export class BrokerWorld {
     private readonly isInHurry: boolean,
   ) {
     this.patienceMs = setups.east.patienceMs;
-    const pace = new Pace(habits.tickMs, this.patienceMs);
-    const links = forEachCluster(() => forEachCluster(() => new Link(pace)));
+    const pace = new HistoryPace(habits.tickMs, this.patienceMs);
+    const links = forEachCluster(() => forEachCluster(() => new SimulatedLink(pace)));
     const contactsOf = (one: ClusterName, other: ClusterName) =>
       links[one][other].arrivals + links[other][one].arrivals;
     const judge = new BrokerJudge(setups.east.hashKey ?? hashKey, contactsOf);
@@ -161,7 +161,7 @@ export class BrokerWorld {
     return Object.values(this.clusters);
   }
 
-  private get allLinks(): Link[] {
+  private get allLinks(): SimulatedLink[] {
     return Object.values(this.links).flatMap((links) => Object.values(links));
   }
 

@@ -19,7 +19,7 @@ const READ_PATIENCE = 5;
 const ATTEMPTS = 3;
 
 /** One pass through a log: each read begins where the last one has ended. */
-export class Reading<Item> {
+export class LogReading<Item> {
   readonly ids: number[] = [];
   readonly positions: bigint[] = [];
   /** The records of each read, as the reader has returned them. */
@@ -138,7 +138,7 @@ export class Reading<Item> {
    * missed at `index`, and returns the broken rule if the record shows it.
    */
   private async causeOfMiss(index: number): Promise<string | undefined> {
-    const probe = new Reading(this.format, this.log, this.positions[index - 1] ?? this.start);
+    const probe = new LogReading(this.format, this.log, this.positions[index - 1] ?? this.start);
     await Promise.allSettled([probe.next()]);
     const [missed] = probe.positions;
     if (missed === undefined) return undefined;

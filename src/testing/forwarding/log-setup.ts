@@ -2,7 +2,7 @@
 import type { TopicShard } from '../../forwarding/core/index.js';
 import type { StepSetup } from '../steps.js';
 import { type RegisterTest, type SuiteSetup, testsOf, type Work } from '../suite/index.js';
-import { type Log, Reading } from './log-reading.js';
+import { type Log, LogReading } from './log-reading.js';
 
 /** The setup of `testSourceLog`: a new, empty log, and the hooks of the suite. */
 export interface SourceLogSetup<Item> extends SuiteSetup, StepSetup {
@@ -42,9 +42,9 @@ export interface SourceLogSetup<Item> extends SuiteSetup, StepSetup {
 
 export interface LogTest<Item> extends SourceLogSetup<Item> {
   /** Begins a pass through the log. */
-  readonly from: (after: bigint, log?: Log<Item>, maxBytes?: number) => Reading<Item>;
+  readonly from: (after: bigint, log?: Log<Item>, maxBytes?: number) => LogReading<Item>;
   /** Appends the records of `FIRST` in two batches, and reads them. The first batch ends with the id 119. */
-  readonly fill: () => Promise<Reading<Item>>;
+  readonly fill: () => Promise<LogReading<Item>>;
 }
 
 export type LogTests<Item> = (title: string, work: Work<LogTest<Item>>) => void;
@@ -60,8 +60,8 @@ export const BEYOND_A_PAGE = 1_100;
 export function logTestsOf<Item>(setup: () => Promise<SourceLogSetup<Item>>, test: RegisterTest): LogTests<Item> {
   async function withReading(): Promise<LogTest<Item>> {
     const made = await setup();
-    const from: LogTest<Item>['from'] = (after, log = made.log, maxBytes) => new Reading(made, log, after, maxBytes);
-    async function fill(): Promise<Reading<Item>> {
+    const from: LogTest<Item>['from'] = (after, log = made.log, maxBytes) => new LogReading(made, log, after, maxBytes);
+    async function fill(): Promise<LogReading<Item>> {
       for (const ids of [FIRST.slice(0, 120), FIRST.slice(120)]) await made.append(ids);
       return from(-1n).expect(FIRST, 'the log is not read whole and in order');
     }

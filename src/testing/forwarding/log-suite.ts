@@ -2,7 +2,7 @@
 import { failEachStep, raceEachStep } from '../steps.js';
 import { check, checkEqual, needed, type RegisterTest, skip } from '../suite/index.js';
 import { lossTests } from './log-loss-tests.js';
-import { checkedPosition, type Log, type Reading } from './log-reading.js';
+import { checkedPosition, type Log, type LogReading } from './log-reading.js';
 import { BEYOND_A_PAGE, FIRST, idsFrom, logTestsOf, NEXT, type SourceLogSetup } from './log-setup.js';
 
 const END = 'the end of a sealed log';
@@ -235,7 +235,7 @@ export function testSourceLog<Item>(setup: () => Promise<SourceLogSetup<Item>>, 
 }
 
 /** Throws unless `lastPosition` is where the reads end. Call it when `reading` has all records. `other` has not read any. */
-async function checkLast<Item>(reading: Reading<Item>, log: Log<Item>, other = log): Promise<void> {
+async function checkLast<Item>(reading: LogReading<Item>, log: Log<Item>, other = log): Promise<void> {
   const lastOf = async (one: Log<Item>) =>
     checkedPosition('lastPosition', await (one.lastPosition?.() ?? reading.position));
   const isReached = async () => reading.position >= (await lastOf(log));

@@ -7,8 +7,8 @@ import { expect, it } from 'vitest';
 import { SizeGuess } from '../../../src/forwarding/core/flow/size-guess.js';
 import { openerOf, routeOf } from '../../../src/forwarding/core/placing/route.js';
 import { type Target, targetsOf } from '../../../src/forwarding/core/placing/targets.js';
-import type { Lane, Span } from '../../../src/forwarding/core/sending/lane.js';
 import { Pipeline } from '../../../src/forwarding/core/sending/pipeline.js';
+import type { Span, SpanLane } from '../../../src/forwarding/core/sending/span-lane.js';
 
 const wholeReads = new SizeGuess({ nowMs: 0 }, true);
 /** A record is its position. Even ones have a key in the lower half, and odd ones in the upper. */
@@ -60,7 +60,7 @@ function replay({ epoch, answers }: Sender, readEnds: readonly number[]) {
   }
 
   const pipeline = new Pipeline<number, number[]>(route, positions, false);
-  const flying: { lane: Lane<number, number[]>; span: Span<readonly number[]> }[] = [];
+  const flying: { lane: SpanLane<number, number[]>; span: Span<readonly number[]> }[] = [];
   const send = () => {
     for (const lane of pipeline.lanes) {
       const take = () => lane.take(1e6, pipeline.lanes.length > 1);

@@ -3,8 +3,8 @@ import { inspect } from 'node:util';
 import type { SASLOptions } from '@platformatic/kafka';
 import type { KafkaSaslOptions } from 'isthmus/adapters/kafka';
 import { expect, expectTypeOf, it, vi } from 'vitest';
+import { BrokerConnections } from '../../../src/forwarding/kafka/wire/broker-connections.js';
 import type { Client } from '../../../src/forwarding/kafka/wire/client.js';
-import { Connections } from '../../../src/forwarding/kafka/wire/connections.js';
 import { withoutCredentials, withTokenCheck } from '../../../src/forwarding/kafka/wire/credentials.js';
 import { checkVersions, GROUP_REQUESTS, TOPIC_REQUESTS } from '../../../src/forwarding/kafka/wire/requests.js';
 
@@ -52,7 +52,7 @@ function failingConnections() {
       throw Object.assign(new Error(`refused ${JSON.stringify(options)}`), { options });
     }
   }
-  const connections = new Connections({ ConnectionPool, ResponseError: class {} } as unknown as Client, options);
+  const connections = new BrokerConnections({ ConnectionPool, ResponseError: class {} } as unknown as Client, options);
   const fail = () => connections.send({ host: 'broker', port: 9092 }, async () => undefined).catch((error) => error);
   return { connection, connections, fail };
 }

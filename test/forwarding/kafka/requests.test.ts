@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { assign } from '../../../src/forwarding/kafka/decide/assignment.js';
 import { changesOf, NO_SESSION, sessionAfter } from '../../../src/forwarding/kafka/decide/fetch-session.js';
 import { newerOf, type TopicLayout } from '../../../src/forwarding/kafka/decide/layout.js';
+import { FetchPoller } from '../../../src/forwarding/kafka/wire/fetch-poller.js';
 import { firstResponse } from '../../../src/forwarding/kafka/wire/first-response.js';
-import { Poller } from '../../../src/forwarding/kafka/wire/poller.js';
 
 const at = (partition: number, fetchOffset: bigint) => ({
   partition,
@@ -42,7 +42,7 @@ it('the fetches of a session are numbered from 1, and again after the largest nu
 describe('the reads of one broker', () => {
   /** The broker responds with the offset that was asked for, and knows a session for only one fetch. */
   const newPoller = () =>
-    new Poller(async (session, requests) => {
+    new FetchPoller(async (session, requests) => {
       await nextTurn();
       if (session.id !== 0) return { errorCode: 70, sessionId: 0, partitions: [] };
       const rest = { errorCode: 0, stableOffset: 0n, aborted: [], divergesAt: undefined };
@@ -72,7 +72,7 @@ describe('the reads of one broker', () => {
       divergesAt: undefined,
       log: Buffer.from('a'),
     };
-    const poller = new Poller(async (_session, _requests, ms) => {
+    const poller = new FetchPoller(async (_session, _requests, ms) => {
       waits.push(ms);
       return { errorCode: 0, sessionId: 0, partitions: [response] };
     }, timeoutMs);

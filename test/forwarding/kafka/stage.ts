@@ -15,8 +15,8 @@ import { settingsOf } from '../../../src/forwarding/kafka/decide/options.js';
 import { hashOf } from '../../../src/forwarding/kafka/decide/positions.js';
 import { topicOf } from '../../../src/forwarding/kafka/topic.js';
 import type { Broker } from '../../../src/forwarding/kafka/wire/broker.js';
-import type { Cluster } from '../../../src/forwarding/kafka/wire/cluster.js';
 import { READ_COMMITTED } from '../../../src/forwarding/kafka/wire/fetch.js';
+import type { KafkaCluster } from '../../../src/forwarding/kafka/wire/kafka-cluster.js';
 import { Leaders } from '../../../src/forwarding/kafka/wire/leaders.js';
 import { FakeLog } from './fake-log.js';
 import { ID } from './sample.js';
@@ -102,7 +102,7 @@ export class Stage {
     const cluster = {
       isAbsent: async (topicId: string) => topicId !== this.topicId,
       deleteRetentionMs: (_topic: string) => this.#request(this.deleteRetentionMs),
-    } as Cluster;
+    } as KafkaCluster;
     const settings = settingsOf({ topic: 'orders', client, onError, ...options }, Date.now());
     const topic = topicOf(CODECS, settings, { cluster, leaders, coordinator: undefined, close: wait });
     onTestFinished(() => void topic.close());

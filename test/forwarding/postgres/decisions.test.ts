@@ -13,11 +13,11 @@ import {
   rejectionOf,
   Timeout,
 } from '../../../src/forwarding/postgres/failures.js';
-import { Lanes } from '../../../src/forwarding/postgres/lanes.js';
 import { explainMissingTable } from '../../../src/forwarding/postgres/lost-progress.js';
-import { Parts } from '../../../src/forwarding/postgres/parts.js';
+import { OfferParts } from '../../../src/forwarding/postgres/offer-parts.js';
 import { areSame, expectedChanges, planOf, sourcesOf } from '../../../src/forwarding/postgres/plan.js';
 import { isSwapped, type SwappedRow } from '../../../src/forwarding/postgres/rows.js';
+import { ShardLanes } from '../../../src/forwarding/postgres/shard-lanes.js';
 import { HOST, ONLY_POOL, rowsAt, serverError, spanOf } from './offers.js';
 
 describe('a swap', () => {
@@ -138,7 +138,7 @@ describe('a failure', () => {
 
 describe('the parts of an offer', () => {
   it('open the window only at the start, end it only at the end, and leave out stored records', () => {
-    const parts = new Parts([{ ...spanOf('a', -1, 5), upTo: '9', isFirst: true, ended: true }], Number);
+    const parts = new OfferParts([{ ...spanOf('a', -1, 5), upTo: '9', isFirst: true, ended: true }], Number);
     const head = parts.next(2);
     expect(head).toMatchObject([{ after: '-1', upTo: '1', isFirst: true, ended: undefined, records: [0, 1] }]);
     parts.settle(head, [{ has: '3' }]);
@@ -151,7 +151,7 @@ describe('the parts of an offer', () => {
     { has: '-1', lacks: 'parents' },
     { has: '7', lacks: 'partitions', partitions: 2 },
   ])('end at the answer %o', (answer) => {
-    const parts = new Parts([spanOf('a', 4, 9)], Number);
+    const parts = new OfferParts([spanOf('a', 4, 9)], Number);
     parts.settle(parts.next(2), [answer]);
     expect(parts).toMatchObject({ isDone: true, answers: [answer] });
   });
@@ -160,7 +160,7 @@ describe('the parts of an offer', () => {
     ['7', '7'],
     ['20', '9'],
   ])('have no more records if the database has all up to %s', (has, after) => {
-    const parts = new Parts([{ ...spanOf('a', -1, 5), upTo: '9' }], Number);
+    const parts = new OfferParts([{ ...spanOf('a', -1, 5), upTo: '9' }], Number);
     parts.settle(parts.next(2), [{ has }]);
     expect(parts.next(2)).toMatchObject([{ after, upTo: '9', records: [] }]);
   });
@@ -170,7 +170,7 @@ describe('the parts of an offer', () => {
     [4, 5],
     [9, 10],
   ])('are refused if the positions %i and %i do not rise within the span after 4 and up to 9', (...records) => {
-    expect(() => new Parts([{ ...spanOf('a', 4, 9), records }], Number).next(1)).toThrow('must rise');
+    expect(() => new OfferParts([{ ...spanOf('a', 4, 9), records }], Number).next(1)).toThrow('must rise');
   });
 });
 
@@ -199,7 +199,7 @@ describe('lanes', () => {
       await new Promise(setImmediate);
       return calls.map(({ lane, spans }) => `${lane}: ${spans}`);
     };
-    return { lanes: new Lanes(count, store), calls, started };
+    return { lanes: new ShardLanes(count, store), calls, started };
   }
 
   it('write different shards at once, and the offers of one shard in turn', async () => {

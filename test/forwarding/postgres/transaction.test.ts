@@ -3,11 +3,11 @@ import { EventEmitter } from 'node:events';
 import pg from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Database } from '../../../src/forwarding/postgres/database.js';
+import { DestinationStatements } from '../../../src/forwarding/postgres/destination-statements.js';
 import type { ServerError } from '../../../src/forwarding/postgres/failures.js';
 import { checkProgress } from '../../../src/forwarding/postgres/lost-progress.js';
 import { checkedSettings } from '../../../src/forwarding/postgres/options.js';
 import type { Row } from '../../../src/forwarding/postgres/rows.js';
-import { Statements } from '../../../src/forwarding/postgres/statements.js';
 import { Primary } from '../../../src/platform/postgres/primary.js';
 import { HOST, ONLY_POOL, rowsAt, serverError, spanOf } from './offers.js';
 
@@ -20,7 +20,7 @@ function stageOf(windows: readonly Row[]) {
   const pool = { connect: async () => Object.assign(new EventEmitter(), { query, release }) } as unknown as pg.Pool;
   const options = { name: 'n', source: HOST, startsEmpty: ['orders'], write, onRejected };
   const settings = checkedSettings<number, unknown>(options, 1);
-  const database = new Database(pool, ONLY_POOL, new Statements(settings, pg.escapeLiteral), settings);
+  const database = new Database(pool, ONLY_POOL, new DestinationStatements(settings, pg.escapeLiteral), settings);
   return { database, write, onRejected, release };
 }
 
@@ -38,7 +38,8 @@ it('rows without progress are refused', async () => {
 it('a database without progress may start only if the tables of startsEmpty can be read and have no rows', async () => {
   const settings = { name: 'n', startsEmpty: ['orders'], schema: undefined, timeoutMs: 100 };
   const query = vi.fn();
-  const check = () => checkProgress({ query }, new Statements(settings, pg.escapeLiteral), settings, ONLY_POOL);
+  const check = () =>
+    checkProgress({ query }, new DestinationStatements(settings, pg.escapeLiteral), settings, ONLY_POOL);
   query.mockResolvedValueOnce([{ quoted: 'orders' }]).mockResolvedValueOnce([]);
   await expect(check()).resolves.toBeUndefined();
   query.mockRejectedValueOnce(serverError('42501'));

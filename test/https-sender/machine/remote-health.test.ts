@@ -1,7 +1,7 @@
 /** Tests how the sender detects failure and recovery of a remote, and how send queues wait in between. */
 import { describe, expect, it } from 'vitest';
+import { FlightSlots } from '../../../src/https-sender/machine/flight-slots.js';
 import { type RemoteFailure, RemoteHealth, type SendPass } from '../../../src/https-sender/machine/remote-health.js';
-import { Slots } from '../../../src/https-sender/machine/slots.js';
 
 /** Test fixture: a `RemoteHealth` on a manual clock, and send queues that keep asking it for permission to send. */
 class Stage {
@@ -290,7 +290,7 @@ describe('B70 (half-open health)', () => {
 
 describe('the limit of concurrent requests to a remote', () => {
   it('send queues get request slots in arrival order, up to an adjustable limit, and cancelled waits are skipped', () => {
-    const slots = new Slots();
+    const slots = new FlightSlots();
     const taker = (name: string) => ({ name, run: () => {} });
     const [a, b, c, d] = [taker('a'), taker('b'), taker('c'), taker('d')];
     slots.limit = 1;

@@ -3,13 +3,13 @@
 import { defaultCodecs } from '../../../src/platform/index.js';
 import { PulsarConnection } from '../../../src/pulsar/adapter/cluster/index.js';
 import { parseCall } from '../../../src/pulsar/cli/arguments.js';
-import { Cluster } from '../../../src/pulsar/cli/cluster.js';
 import { checkCommand } from '../../../src/pulsar/cli/commands/check/check-command.js';
 import { operate } from '../../../src/pulsar/cli/commands/operate.js';
 import { resyncCommand } from '../../../src/pulsar/cli/commands/resync/resync-command.js';
 import { Program } from '../../../src/pulsar/cli/commands/run/program.js';
 import { switchCommand } from '../../../src/pulsar/cli/commands/switch/switch-command.js';
 import { loadConfig } from '../../../src/pulsar/cli/config/index.js';
+import { ConfiguredCluster } from '../../../src/pulsar/cli/configured-cluster.js';
 import { tokenOf } from '../../world/broker/access.js';
 import type { Broker, BrokerSettings } from '../../world/broker/broker.js';
 import type { Policies } from '../../world/broker/disk.js';
@@ -146,7 +146,7 @@ export class Stage {
       false,
     );
     const clusters = new Map(
-      Array.from(config.clusters, ([cluster, one]) => [cluster, new Cluster(cluster, one, config)]),
+      Array.from(config.clusters, ([cluster, one]) => [cluster, new ConfiguredCluster(cluster, one, config)]),
     );
     const program = new Program(config, clusters, () => undefined);
     program.start();
@@ -167,7 +167,9 @@ export class Stage {
     const invocation = invocationOf(parseCall(line.split(' '), {}), said);
     const move = { switch: switchCommand, resync: resyncCommand }[invocation.call.command as string];
     if (move !== undefined) {
-      const own = new Map(Array.from(config.clusters, ([name, one]) => [name, new Cluster(name, one, config)]));
+      const own = new Map(
+        Array.from(config.clusters, ([name, one]) => [name, new ConfiguredCluster(name, one, config)]),
+      );
       return { code: await move(invocation, config, own), said };
     }
     const clusters = new Map(named.map(([name, cluster]) => [name, this.connect(name, cluster)]));

@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Tasks } from '../../../src/modules/tasks/index.js';
-import { type DestinationEvents, Link, type LinkOptions } from '../../../src/replication/cluster/link/index.js';
+import { type DestinationEvents, type LinkOptions, PeerLink } from '../../../src/replication/cluster/link/index.js';
 import { layoutOf } from '../../../src/replication/cluster/records.js';
 import { type ClusterRequest, createReceiver, type Receive } from '../../../src/replication/index.js';
 import { replicateTopic } from '../../../src/replication/send-queue/index.js';
@@ -35,7 +35,7 @@ function linked(options: Partial<LinkOptions<string>> = {}) {
   const requests: ClusterRequest<string>[] = [];
   const states: string[] = [];
   const reports: unknown[] = [];
-  const link: Link<string> = new Link({
+  const link: PeerLink<string> = new PeerLink({
     ...{ from: 'east', to: 'west', clock, maxRequestBytes: 2.5 * 2 ** 20 },
     now: () => time.nowMs,
     send: (request) => {

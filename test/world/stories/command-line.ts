@@ -1,9 +1,9 @@
 /** Runs a command of the program against clusters of the model. */
 import { parseCall } from '../../../src/pulsar/cli/arguments.js';
-import { Cluster } from '../../../src/pulsar/cli/cluster.js';
 import { resyncCommand } from '../../../src/pulsar/cli/commands/resync/resync-command.js';
 import { switchCommand } from '../../../src/pulsar/cli/commands/switch/switch-command.js';
 import { parseConfig } from '../../../src/pulsar/cli/config/index.js';
+import { ConfiguredCluster } from '../../../src/pulsar/cli/configured-cluster.js';
 import { invocationOf } from '../../pulsar/cli/calls.js';
 import type { Broker } from '../broker/broker.js';
 import { addressesOf } from '../on-model.js';
@@ -17,7 +17,7 @@ export function connectTo(names: readonly string[], file: object) {
   const config = { ...parseConfig(text, 'isthmus.json'), name: `process ${Date.now()}` };
   return {
     config,
-    clusters: new Map(Array.from(config.clusters, ([name, one]) => [name, new Cluster(name, one, config)])),
+    clusters: new Map(Array.from(config.clusters, ([name, one]) => [name, new ConfiguredCluster(name, one, config)])),
   };
 }
 

@@ -11,7 +11,7 @@
  *    whatever the others hold, and it borrows only while it holds less than it leaves free. The promise on memory comes first if the
  *    list keeps growing while blocked shards hold their earlier, larger shares.
  * 4. Back-off. Once each shard has had its attempt, a segment that refuses writes gets a few calls a second: see
- *    `Backoff`. An occasional failure repeats the write, and not the reads: see `Sender`.
+ *    `WriteBackoff`. An occasional failure repeats the write, and not the reads: see `Sender`.
  * 5. The cursor follows. An idle segment holds it back for no longer than one save: see `CursorSaver` and `idleAdvanceMs`.
  */
 import { show } from '../../../modules/errors.js';

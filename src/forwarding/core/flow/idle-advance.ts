@@ -1,5 +1,5 @@
 /** How soon the segments that have got nothing of a read follow the others. */
-import { TICK_MS } from '../running/run.js';
+import { TICK_MS } from '../running/forwarding-run.js';
 
 /** The empty offers of a whole topic cost at most so many transactions and windows a second. */
 const PER_SECOND = { transactions: 20, windows: 1_000 };

@@ -8,12 +8,12 @@ import { refuseData } from '../contract/checks.js';
 import { hasRecords, type SpanAnswer, type SpanOffer } from '../contract/span.js';
 import type { TopicDestination } from '../contract/topic.js';
 import type { Stored } from '../running/answers.js';
-import type { Outcome, Run } from '../running/run.js';
-import { Backoff } from './backoff.js';
+import type { ForwardingRun, Outcome } from '../running/forwarding-run.js';
 import { Overlap } from './overlap.js';
 import type { SizeGuess } from './size-guess.js';
 import { Suspects } from './suspects.js';
 import { bytesOf, type Call, OFFER_BYTES, WaitingOffers } from './waiting-offers.js';
+import { WriteBackoff } from './write-backoff.js';
 
 type State =
   /** Transactions are as large as they may be, and overlap during a backlog. */
@@ -55,24 +55,24 @@ export class SegmentQueue<Item, Whole extends Iterable<Item>> {
   readonly #suspects = new Suspects();
   readonly #waiting = new WaitingOffers<Item, Whole>(this.#suspects);
   readonly #overlap = new Overlap();
-  readonly #backoff: Backoff;
+  readonly #backoff: WriteBackoff;
 
   constructor(
-    private readonly run: Run,
+    private readonly run: ForwardingRun,
     private readonly destination: TopicDestination<Item, Whole>,
     private readonly segmentId: number,
     private readonly limit: WriteLimit,
     private readonly drainSoon: () => void,
   ) {
     this.#maxBytes = limit.isNamed ? limit.bytes : 2 * (limit.bytes + OFFER_BYTES);
-    this.#backoff = new Backoff(run, () => this.#waiting.some(({ sender }) => this.#suspects.has(sender)));
+    this.#backoff = new WriteBackoff(run, () => this.#waiting.some(({ sender }) => this.#suspects.has(sender)));
   }
 
-  add(offer: SpanOffer<Item, Whole>, bytes: number, sender: Run, readBytes: number): Promise<Stored> {
+  add(offer: SpanOffer<Item, Whole>, bytes: number, sender: ForwardingRun, readBytes: number): Promise<Stored> {
     return this.#waiting.add(offer, bytes, sender, readBytes);
   }
 
-  awaitRetry(sender: Run, failures: number): Promise<void> {
+  awaitRetry(sender: ForwardingRun, failures: number): Promise<void> {
     return this.#backoff.pauseShard(sender, failures, this.#suspects.has(sender));
   }
 

@@ -3,7 +3,7 @@
 import type { SpanOffer } from '../contract/span.js';
 import type { TopicDestination } from '../contract/topic.js';
 import type { Stored } from '../running/answers.js';
-import type { Run } from '../running/run.js';
+import type { ForwardingRun } from '../running/forwarding-run.js';
 import { SegmentQueue, type WriteLimit } from './segment-queue.js';
 
 export class Transactions<Item, Whole extends Iterable<Item>> {
@@ -12,18 +12,18 @@ export class Transactions<Item, Whole extends Iterable<Item>> {
   readonly #due = new Set<SegmentQueue<Item, Whole>>();
 
   constructor(
-    private readonly run: Run,
+    private readonly run: ForwardingRun,
     private readonly destination: TopicDestination<Item, Whole>,
     private readonly limit: WriteLimit,
   ) {}
 
-  store(offer: SpanOffer<Item, Whole>, bytes: number, sender: Run, readBytes = bytes): Promise<Stored> {
+  store(offer: SpanOffer<Item, Whole>, bytes: number, sender: ForwardingRun, readBytes = bytes): Promise<Stored> {
     const queue = this.#queueOf(offer.segmentId);
     this.#schedule(queue);
     return queue.add(offer, bytes, sender, readBytes);
   }
 
-  awaitRetry(segmentId: number, failures: number, sender: Run): Promise<void> {
+  awaitRetry(segmentId: number, failures: number, sender: ForwardingRun): Promise<void> {
     return this.#queueOf(segmentId).awaitRetry(sender, failures);
   }
 

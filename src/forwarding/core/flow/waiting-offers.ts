@@ -2,7 +2,7 @@
 
 import { hasRecords, type SpanOffer } from '../contract/span.js';
 import type { Stored } from '../running/answers.js';
-import type { Run } from '../running/run.js';
+import type { ForwardingRun } from '../running/forwarding-run.js';
 import type { Suspects } from './suspects.js';
 
 export interface Call<Item, Whole extends Iterable<Item>> {
@@ -12,7 +12,7 @@ export interface Call<Item, Whole extends Iterable<Item>> {
   readonly bytes: number;
   /** The size if each part counts as its whole read. */
   readonly readBytes: number;
-  readonly sender: Run;
+  readonly sender: ForwardingRun;
   readonly settle: (outcome: Stored) => void;
 }
 
@@ -37,7 +37,7 @@ export class WaitingOffers<Item, Whole extends Iterable<Item>> {
     return this.#calls.some(test);
   }
 
-  add(offer: SpanOffer<Item, Whole>, bytes: number, sender: Run, readBytes: number): Promise<Stored> {
+  add(offer: SpanOffer<Item, Whole>, bytes: number, sender: ForwardingRun, readBytes: number): Promise<Stored> {
     const sizes = { bytes: bytes + OFFER_BYTES, readBytes: readBytes + OFFER_BYTES };
     return new Promise((resolve) => {
       // No list of calls may be in the scope of this function. Each waiting offer would keep the offers before it
@@ -55,7 +55,7 @@ export class WaitingOffers<Item, Whole extends Iterable<Item>> {
   }
 
   /** Removes the offers of the chosen shards, and settles them as failed. */
-  fail(isChosen: (sender: Run) => boolean): void {
+  fail(isChosen: (sender: ForwardingRun) => boolean): void {
     for (const { settle } of this.#remove(isChosen)) settle('failed');
   }
 
@@ -84,7 +84,7 @@ export class WaitingOffers<Item, Whole extends Iterable<Item>> {
     if (most === 1) return this.#calls.splice(0, 1);
     const taken: Call<Item, Whole>[] = [];
     const left: Call<Item, Whole>[] = [];
-    const passed = new Set<Run>();
+    const passed = new Set<ForwardingRun>();
     let room = maxBytes;
     for (const call of this.#calls) {
       const fits = taken.length === 0 || (call.bytes <= room && taken.length < most);
@@ -100,7 +100,7 @@ export class WaitingOffers<Item, Whole extends Iterable<Item>> {
     return taken;
   }
 
-  #remove(isChosen: (sender: Run) => boolean): Call<Item, Whole>[] {
+  #remove(isChosen: (sender: ForwardingRun) => boolean): Call<Item, Whole>[] {
     const removed = this.#calls.filter(({ sender }) => isChosen(sender));
     this.#calls = this.#calls.filter(({ sender }) => !isChosen(sender));
     return removed;

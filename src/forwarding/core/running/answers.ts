@@ -3,7 +3,7 @@
 import { refuseData } from '../contract/checks.js';
 import type { Facts } from '../contract/report.js';
 import { isPositionText, type SpanAnswer, type SpanOffer } from '../contract/span.js';
-import type { Outcome, Run } from './run.js';
+import type { ForwardingRun, Outcome } from './forwarding-run.js';
 
 /** The outcome of one offer. `failed` is a failure of the whole segment or of an earlier offer, and is already reported. */
 export type Stored = Outcome<SpanAnswer | 'sealed'> | 'failed';
@@ -25,7 +25,7 @@ export function answerOf(outcome: Stored): SpanAnswer | undefined {
 
 /** Reports an outcome without an answer. `failures` counts the attempts in a row. */
 export function reportFailure(
-  run: Run,
+  run: ForwardingRun,
   offer: SpanOffer<unknown, Iterable<unknown>>,
   outcome: Stored,
   failures: number,

@@ -1,7 +1,7 @@
 /** The layout of a destination, as all sources of one loop last saw it. */
 import type { DestinationLayout } from '../contract/destination.js';
 import { type Targets, targetsOf } from '../placing/targets.js';
-import type { Run } from './run.js';
+import type { ForwardingRun } from './forwarding-run.js';
 
 export class LayoutWatch {
   #targets: Targets | undefined;
@@ -9,7 +9,7 @@ export class LayoutWatch {
   #reading: Promise<void> | undefined;
 
   constructor(
-    private readonly run: Run,
+    private readonly run: ForwardingRun,
     private readonly read: () => Promise<DestinationLayout>,
     private readonly onChange: () => void,
   ) {}

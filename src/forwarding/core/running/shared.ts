@@ -3,12 +3,12 @@
 import type { RecordFormat } from '../contract/destination.js';
 import type { SpanOffer } from '../contract/span.js';
 import type { Budget } from '../flow/budget.js';
-import type { Reads } from '../flow/reader.js';
 import type { SizeGuess } from '../flow/size-guess.js';
+import type { Reads } from '../flow/source-reader.js';
 import type { Stored } from './answers.js';
+import type { ForwardingRun } from './forwarding-run.js';
 import type { LayoutWatch } from './layout-watch.js';
 import type { Rules } from './rules.js';
-import type { Run } from './run.js';
 
 export interface Shared<Item, Whole extends Iterable<Item>> {
   readonly rules: Rules;
@@ -20,9 +20,9 @@ export interface Shared<Item, Whole extends Iterable<Item>> {
   readonly sizeGuess: SizeGuess;
   readonly checkEveryMs: number;
   /** It does not resolve after the end of `sender`. `readBytes` counts each part as its whole read; default `bytes`. */
-  store(offer: SpanOffer<Item, Whole>, bytes: number, sender: Run, readBytes?: number): Promise<Stored>;
+  store(offer: SpanOffer<Item, Whole>, bytes: number, sender: ForwardingRun, readBytes?: number): Promise<Stored>;
   /** Resolves when `sender` may try a segment again, after so many failures in a row. */
-  awaitRetry(segmentId: number, failures: number, sender: Run): Promise<void>;
+  awaitRetry(segmentId: number, failures: number, sender: ForwardingRun): Promise<void>;
   /** Takes the news that the destination has the whole log. */
   onEnded(source: string): void;
   /** The report for a source that has waited for a minute, or undefined if it has a good reason. */

@@ -1,6 +1,6 @@
 /** Gives the host its cursor, which is the lowest position of all segments. */
 
-import { TICK_MS } from '../running/run.js';
+import { TICK_MS } from '../running/forwarding-run.js';
 import type { Shard } from '../running/shard.js';
 import type { Sender } from './sender.js';
 

@@ -10,8 +10,8 @@ import { checkedSizes, shareBytes } from '../flow/part-sizes.js';
 import type { SizeGuess } from '../flow/size-guess.js';
 import { divide } from '../placing/divide.js';
 import { offerOf, type Route } from '../placing/route.js';
-import type { SegmentPosition } from '../status/progress.js';
-import { Lane, type Read, type Span } from './lane.js';
+import type { SegmentPosition } from '../status/source-progress.js';
+import { type Read, type Span, SpanLane } from './span-lane.js';
 
 /** A read counts as at least so many bytes, so that the limit also bounds the number of tiny ones. */
 const LEAST_BYTES = 1024;
@@ -20,7 +20,7 @@ const LEAST_BYTES = 1024;
 export type SegmentFailures = ReadonlyMap<number, number>;
 
 export class Pipeline<Item, Whole extends Iterable<Item>> {
-  readonly lanes: readonly Lane<Item, Whole>[];
+  readonly lanes: readonly SpanLane<Item, Whole>[];
   /** The reads that are not confirmed in full, each with the number of lanes that still have a part of it. */
   readonly #reads = new Map<Read, number>();
   /** The sum of the bytes of `reads`. */
@@ -38,7 +38,7 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     failures?: SegmentFailures,
   ) {
     this.lanes = route.segments.map(
-      (target, i) => new Lane(target, positions[i] as bigint, failures?.get(target.segmentId) ?? 0),
+      (target, i) => new SpanLane(target, positions[i] as bigint, failures?.get(target.segmentId) ?? 0),
     );
     this.#offset = route.targets.segments.findIndex(({ segmentId }) => segmentId === route.segments[0]?.segmentId);
     this.#readTo = this.cursor;
@@ -83,7 +83,7 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
   }
 
   /** Gives each of these lanes that is idle an empty span up to the last read, and returns those lanes. */
-  check(lanes: readonly Lane<Item, Whole>[] = this.lanes): Lane<Item, Whole>[] {
+  check(lanes: readonly SpanLane<Item, Whole>[] = this.lanes): SpanLane<Item, Whole>[] {
     const idle = lanes.filter(({ oldest }) => oldest === undefined);
     for (const lane of idle) {
       const upTo = later(lane.confirmed, this.#readTo);
@@ -93,12 +93,12 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
   }
 
   /** Like `check`, for the lanes that hold the cursor back. */
-  advanceIdleLanes(): Lane<Item, Whole>[] {
+  advanceIdleLanes(): SpanLane<Item, Whole>[] {
     return this.check(this.lanes.filter(({ confirmed }) => confirmed < this.#readTo));
   }
 
   /** Takes the read after `readTo`, and returns the lanes that have got a part of it. Throws for an invalid read. */
-  add(given: LogRead<Item, Whole>, format: RecordFormat<Item>, guess: SizeGuess): Lane<Item, Whole>[] {
+  add(given: LogRead<Item, Whole>, format: RecordFormat<Item>, guess: SizeGuess): SpanLane<Item, Whole>[] {
     const { lanes, route } = this;
     const after = this.#readTo;
     const bytes = Math.max(LEAST_BYTES, given.bytes);
@@ -117,9 +117,9 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     const weights = parts.map(([, , weight]) => weight);
     const shares = sizes !== undefined || guess.unknownSize === 'byCount' ? shareBytes(bytes, weights) : [];
     const read = { after, upTo, bytes };
-    const loaded: Lane<Item, Whole>[] = [];
+    const loaded: SpanLane<Item, Whole>[] = [];
     for (const [i, [index, records]] of parts.entries()) {
-      const lane = lanes[index - this.#offset] as Lane<Item, Whole>;
+      const lane = lanes[index - this.#offset] as SpanLane<Item, Whole>;
       if (lane.confirmed >= upTo) continue;
       lane.add({ read, records, bytes: shares[i] ?? bytes });
       loaded.push(lane);
@@ -132,13 +132,13 @@ export class Pipeline<Item, Whole extends Iterable<Item>> {
     return loaded;
   }
 
-  offerOf({ target }: Lane<Item, Whole>, span: Span<Whole | readonly Item[]>): SpanOffer<Item, Whole> {
+  offerOf({ target }: SpanLane<Item, Whole>, span: Span<Whole | readonly Item[]>): SpanOffer<Item, Whole> {
     const offer = offerOf<Item, Whole>(this.route, target, span);
     return this.marksEnd && this.#hasEnded && span.upTo >= this.#readTo ? { ...offer, ended: true } : offer;
   }
 
   /** Takes what a segment has after an offer. Returns false if the segment has lost something, which ends this pipeline. */
-  answer(lane: Lane<Item, Whole>, span: Span<unknown>, has: bigint): boolean {
+  answer(lane: SpanLane<Item, Whole>, span: Span<unknown>, has: bigint): boolean {
     for (const read of lane.answer(span, has)) {
       const lanes = this.#reads.get(read) ?? 0;
       if (lanes > 1) this.#reads.set(read, lanes - 1);

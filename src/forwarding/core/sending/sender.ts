@@ -4,11 +4,11 @@ import type { LogRead } from '../contract/log.js';
 import type { SpanOffer } from '../contract/span.js';
 import { isMisplaced, neighbourOf } from '../placing/route.js';
 import { answerOf, reportFailure, type Stored } from '../running/answers.js';
-import { TICK_MS } from '../running/run.js';
+import { TICK_MS } from '../running/forwarding-run.js';
 import type { Shard } from '../running/shard.js';
-import type { Loss } from '../status/progress.js';
-import type { Lane, Span } from './lane.js';
+import type { Loss } from '../status/source-progress.js';
 import type { Pipeline } from './pipeline.js';
+import type { Span, SpanLane } from './span-lane.js';
 
 /** Why the log has no more for a pipeline. */
 export type ReadEnd = 'ended' | 'trimmed' | 'wentBack' | 'misplaced' | 'levelled';
@@ -129,7 +129,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     return isJoined && !sizeGuess.isLimitNamed && readBytes > maxJoinedBytes;
   }
 
-  #send(lane: Lane<Item, Whole>): void {
+  #send(lane: SpanLane<Item, Whole>): void {
     const { run } = this.shard;
     while (!this.isDropped) {
       const span = lane.take(this.#maxOfferBytes, this.pipeline.lanes.length > 1);
@@ -138,7 +138,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     }
   }
 
-  async #offer(lane: Lane<Item, Whole>, span: Span<Whole | readonly Item[]>): Promise<void> {
+  async #offer(lane: SpanLane<Item, Whole>, span: Span<Whole | readonly Item[]>): Promise<void> {
     const { run, shared, reader, changes } = this.shard;
     const offer = this.pipeline.offerOf(lane, span);
     const { segmentId } = offer;
@@ -162,7 +162,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
     changes.notify();
   }
 
-  #takeFailure(lane: Lane<Item, Whole>, offer: SpanOffer<Item, Whole>, outcome: Stored, isEnlarged: boolean): void {
+  #takeFailure(lane: SpanLane<Item, Whole>, offer: SpanOffer<Item, Whole>, outcome: Stored, isEnlarged: boolean): void {
     const { run, shared } = this.shard;
     if (!lane.fail()) return;
     const { failures } = lane;
@@ -178,7 +178,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
    * A new pipeline costs reads, and needs an answer from each segment. So a shard keeps its reads through the outage of a whole segment,
    * unless they are so large that other shards may wait for their memory.
    */
-  #mustGiveUpReads(lane: Lane<Item, Whole>, outcome: Stored): boolean {
+  #mustGiveUpReads(lane: SpanLane<Item, Whole>, outcome: Stored): boolean {
     if (!lane.holdsReads) return false;
     const { shared, reader } = this.shard;
     // The failures of earlier pipelines count too, so a shard that stays blocked reads again for each attempt.
@@ -188,7 +188,7 @@ export class Sender<Item, Whole extends Iterable<Item>> {
   }
 
   /** The other lanes go on meanwhile, also while the layout cannot be read. */
-  async #retry(lane: Lane<Item, Whole>): Promise<void> {
+  async #retry(lane: SpanLane<Item, Whole>): Promise<void> {
     const { run, shared } = this.shard;
     await shared.awaitRetry(lane.target.segmentId, lane.failures, run);
     lane.resume();

@@ -3,18 +3,18 @@
 import { checkInteger, show } from '../../../modules/errors.js';
 import { refuse } from '../contract/checks.js';
 import type { TopicShard } from '../contract/topic.js';
-import { OVERDUE_MS, Run } from '../running/run.js';
+import { ForwardingRun, OVERDUE_MS } from '../running/forwarding-run.js';
 import type { Shared } from '../running/shared.js';
 import { checkedSource, type Source, startAfterOf } from '../running/source.js';
 import { firstMemory, type StartMemory } from '../starting/start.js';
 import { StatusWatch } from '../status/status-watch.js';
-import { Copier } from './copier.js';
+import { SourceCopier } from './source-copier.js';
 
 /** The most shards of one list. Each keeps a lane for each segment that it reaches. */
 const MAX_SHARDS = 20_000;
 
 interface Listed<Item, Whole extends Iterable<Item>> {
-  readonly copier: Copier<Item, Whole>;
+  readonly copier: SourceCopier<Item, Whole>;
   /** It is undefined if the host wants no status. */
   readonly watch: StatusWatch<Item, Whole> | undefined;
 }
@@ -26,7 +26,7 @@ export class ShardList<Item, Whole extends Iterable<Item>> {
   #unfinished = 0;
 
   constructor(
-    private readonly run: Run,
+    private readonly run: ForwardingRun,
     private readonly shared: Shared<Item, Whole>,
     private readonly hasStatus: boolean,
   ) {}
@@ -35,7 +35,7 @@ export class ShardList<Item, Whole extends Iterable<Item>> {
     return this.#listed.size;
   }
 
-  get copiers(): Copier<Item, Whole>[] {
+  get copiers(): SourceCopier<Item, Whole>[] {
     return Array.from(this.#listed.values(), ({ copier }) => copier);
   }
 
@@ -82,9 +82,9 @@ export class ShardList<Item, Whole extends Iterable<Item>> {
 
   #add(source: Source<Item, Whole>, memory: StartMemory): void {
     const name = source.origin.source;
-    const newRun = (): Run => new Run(this.run.host, name, this.run);
+    const newRun = (): ForwardingRun => new ForwardingRun(this.run.host, name, this.run);
     const hasListedChild = () => this.#children.has(name);
-    const copier = new Copier(newRun(), source, this.shared, memory, () => this.#unfinished, hasListedChild);
+    const copier = new SourceCopier(newRun(), source, this.shared, memory, () => this.#unfinished, hasListedChild);
     const watch = this.hasStatus ? new StatusWatch(newRun(), copier) : undefined;
     this.#listed.set(name, { copier, watch });
     this.run.start(async () => {
@@ -128,7 +128,7 @@ export class ShardList<Item, Whole extends Iterable<Item>> {
  * stopped, so that the shard continues.
  */
 function isSendingFrom<Item, Whole extends Iterable<Item>>(
-  copier: Copier<Item, Whole>,
+  copier: SourceCopier<Item, Whole>,
   listed: TopicShard<Item, Whole> | undefined,
 ): boolean {
   const { log, origin } = copier.shard.source;
@@ -136,7 +136,7 @@ function isSendingFrom<Item, Whole extends Iterable<Item>>(
 }
 
 function mustRestart<Item, Whole extends Iterable<Item>>(
-  copier: Copier<Item, Whole>,
+  copier: SourceCopier<Item, Whole>,
   listed: Source<Item, Whole>,
 ): boolean {
   const { source } = copier.shard;
@@ -148,7 +148,7 @@ function mustRestart<Item, Whole extends Iterable<Item>>(
 /** A shard that starts again, such as for a deleted parent, still needs the records that it needed before. A new `startAfter` ends that. */
 function memoryFor<Item, Whole extends Iterable<Item>>(
   listed: Source<Item, Whole>,
-  previous: Copier<Item, Whole> | undefined,
+  previous: SourceCopier<Item, Whole> | undefined,
 ): StartMemory {
   const after = startAfterOf(listed);
   if (previous === undefined) return firstMemory(after);

@@ -17,7 +17,7 @@ import {
   positionsOf,
   reportFailure,
 } from '../running/answers.js';
-import { TICK_MS } from '../running/run.js';
+import { TICK_MS } from '../running/forwarding-run.js';
 import type { Shard } from '../running/shard.js';
 import { findAhead } from './ahead.js';
 import {

@@ -3,8 +3,8 @@
 import type { SpanOffer } from '../contract/span.js';
 import { openerOf, routeOf } from '../placing/route.js';
 import { answerOf, confirmedBy, reportFailure } from '../running/answers.js';
-import type { Run } from '../running/run.js';
-import type { Copier } from '../sending/copier.js';
+import type { ForwardingRun } from '../running/forwarding-run.js';
+import type { SourceCopier } from '../sending/source-copier.js';
 import { askLastPosition } from './last-position.js';
 
 export class StatusWatch<Item, Whole extends Iterable<Item>> {
@@ -13,8 +13,8 @@ export class StatusWatch<Item, Whole extends Iterable<Item>> {
 
   /** `run` lasts for as long as the shard is listed. */
   constructor(
-    readonly run: Run,
-    private readonly copier: Copier<Item, Whole>,
+    readonly run: ForwardingRun,
+    private readonly copier: SourceCopier<Item, Whole>,
   ) {}
 
   start(): void {

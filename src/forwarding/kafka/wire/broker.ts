@@ -2,10 +2,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { PartitionRequest } from '../decide/fetch-session.js';
 import type { Address } from '../decide/layout.js';
-import { CODES, Refusal } from './codes.js';
-import type { Connections } from './connections.js';
+import type { BrokerConnections } from './broker-connections.js';
+import { CODES, KafkaRefusal } from './codes.js';
 import { fetchFrom, type PartitionResponse, READ_UNCOMMITTED } from './fetch.js';
-import { Poller } from './poller.js';
+import { FetchPoller } from './fetch-poller.js';
 import { TOPIC_REQUESTS } from './requests.js';
 
 /** The replica id of a consumer. */
@@ -20,17 +20,17 @@ export interface Led {
 type Offsets = ReadonlyMap<number, { readonly errorCode: number; readonly offset: bigint }>;
 
 export class Broker {
-  readonly #poller: Poller;
+  readonly #poller: FetchPoller;
   /** By timestamp and isolation level, the lookups of this turn. They share a request. */
   readonly #lookups = new Map<string, { readonly partitions: Map<number, Led>; readonly offsets: Promise<Offsets> }>();
 
   constructor(
     private readonly address: Address,
     private readonly topic: { readonly name: string; readonly id: string },
-    private readonly connections: Connections,
-    forFetches: Connections,
+    private readonly connections: BrokerConnections,
+    forFetches: BrokerConnections,
   ) {
-    this.#poller = new Poller(fetchFrom(forFetches, address, topic.id), forFetches.requestTimeoutMs);
+    this.#poller = new FetchPoller(fetchFrom(forFetches, address, topic.id), forFetches.requestTimeoutMs);
   }
 
   /** Returns undefined if no record has come for a few seconds. */
@@ -75,6 +75,6 @@ export class Broker {
 
   #checked<Response extends { readonly errorCode: number }>(response: Response | undefined): Response {
     if (response?.errorCode === CODES.none) return response;
-    throw new Refusal(this.connections.client, response?.errorCode ?? CODES.unknownTopic);
+    throw new KafkaRefusal(this.connections.client, response?.errorCode ?? CODES.unknownTopic);
   }
 }

@@ -29,7 +29,7 @@ const MEANINGS: Readonly<Record<number, string>> = {
 };
 
 /** A broker has responded with an error code. */
-export class Refusal extends Error {
+export class KafkaRefusal extends Error {
   constructor(
     client: Client,
     readonly errorCode: number,

@@ -2,25 +2,25 @@
 import { messageOf } from '../../../modules/errors.js';
 import type { Settings } from '../decide/options.js';
 import { Broker } from './broker.js';
+import { BrokerConnections } from './broker-connections.js';
 import type { Client } from './client.js';
-import { Cluster } from './cluster.js';
-import { Connections } from './connections.js';
 import { Coordinator, REBALANCE_MS } from './coordinator.js';
+import { KafkaCluster } from './kafka-cluster.js';
 import { Leaders } from './leaders.js';
 
 export interface Connected {
-  readonly cluster: Cluster;
+  readonly cluster: KafkaCluster;
   readonly leaders: Leaders;
   readonly coordinator: Coordinator | undefined;
   close(): Promise<unknown>;
 }
 
 export async function connect(client: Client, { topic, groupId, client: options }: Settings): Promise<Connected> {
-  const forLookups = new Connections(client, options);
-  const forFetches = new Connections(client, options);
-  const forGroup = new Connections(client, { ...options, requestTimeout: REBALANCE_MS + 5_000 });
+  const forLookups = new BrokerConnections(client, options);
+  const forFetches = new BrokerConnections(client, options);
+  const forGroup = new BrokerConnections(client, { ...options, requestTimeout: REBALANCE_MS + 5_000 });
   const close = (): Promise<unknown> => Promise.all([forLookups, forFetches, forGroup].map((one) => one.close()));
-  const cluster = new Cluster(forLookups, options);
+  const cluster = new KafkaCluster(forLookups, options);
   try {
     await cluster.checkVersions(groupId !== undefined);
     const leaders = new Leaders(

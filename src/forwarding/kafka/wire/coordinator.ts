@@ -1,9 +1,9 @@
 /** The requests of one member to the coordinator of its group, in Kafka's classic protocol for consumers. */
 import { assign, type Member } from '../decide/assignment.js';
 import type { Address } from '../decide/layout.js';
+import type { BrokerConnections, Request } from './broker-connections.js';
 import type { Client } from './client.js';
-import { CODES, Refusal } from './codes.js';
-import type { Connections, Request } from './connections.js';
+import { CODES, KafkaRefusal } from './codes.js';
 import { GROUP_REQUESTS } from './requests.js';
 
 /** A join can take so long. */
@@ -36,7 +36,7 @@ export class Coordinator {
   constructor(
     readonly groupId: string,
     private readonly topic: string,
-    private readonly connections: Connections,
+    private readonly connections: BrokerConnections,
     private readonly find: () => Promise<Address>,
   ) {
     this.#client = connections.client;
@@ -142,6 +142,6 @@ export class Coordinator {
     if (errorCode === CODES.invalidSessionTimeout) this.#refusedSessions++;
     if (errorCode === CODES.unknownMember) this.#memberId = '';
     if (errorCode === CODES.notCoordinator || errorCode === CODES.coordinatorNotAvailable) this.#address = undefined;
-    throw new Refusal(this.#client, errorCode);
+    throw new KafkaRefusal(this.#client, errorCode);
   }
 }

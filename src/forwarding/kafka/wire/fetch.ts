@@ -4,8 +4,8 @@ import type { fetchV13 } from '@platformatic/kafka/apis';
 import type { Fetched } from '../decide/committed.js';
 import { changesOf, type FetchSession, type Requests } from '../decide/fetch-session.js';
 import type { Address } from '../decide/layout.js';
+import type { BrokerConnections } from './broker-connections.js';
 import type { Client } from './client.js';
-import type { Connections } from './connections.js';
 import { TOPIC_REQUESTS } from './requests.js';
 
 export const READ_UNCOMMITTED = 0;
@@ -32,7 +32,7 @@ export interface FetchResponse {
 
 export type Fetch = (session: FetchSession, requests: Requests, waitMs: number) => Promise<FetchResponse>;
 
-export function fetchFrom(connections: Connections, address: Address, topicId: string): Fetch {
+export function fetchFrom(connections: BrokerConnections, address: Address, topicId: string): Fetch {
   const { client } = connections;
   const request = client[TOPIC_REQUESTS.Fetch];
   const { key, version } = request.api;

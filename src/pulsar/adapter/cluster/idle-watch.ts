@@ -31,7 +31,7 @@ type OnChange = Parameters<WatchIdle>[1]['onChange'];
 
 export class IdleWatches {
   /** The open watches, by topic. */
-  readonly open = new Map<string, Watch>();
+  readonly open = new Map<string, SleepingWatch>();
   readonly subscriptions: IdleSubscriptions;
   private watches = 0;
 
@@ -41,7 +41,7 @@ export class IdleWatches {
   }
 
   async watch(topic: string, destinations: readonly PulsarConnection[], onChange: OnChange): ReturnType<WatchIdle> {
-    const watch = new Watch(this, topic, destinations, onChange, this.watches++);
+    const watch = new SleepingWatch(this, topic, destinations, onChange, this.watches++);
     this.open.set(topic, watch);
     let opened: Awaited<ReturnType<WatchIdle>>;
     try {
@@ -53,7 +53,7 @@ export class IdleWatches {
   }
 }
 
-class Watch implements IdleWatch, ConsumerEvents {
+class SleepingWatch implements IdleWatch, ConsumerEvents {
   private readers: readonly Consumer[] = [];
   private segments: readonly WatchedSegment[] = [];
   /** The ends of the segments and the latest resets, when the watch began. */

@@ -40,14 +40,14 @@ export interface MoveInspection {
 
 type Note = Pick<Finding, 'what' | 'remedy' | 'code'>;
 
-class Refusal extends Error {
+class MoveRefusal extends Error {
   constructor(readonly notes: readonly Note[]) {
     super(notes[0]?.what);
   }
 }
 
 function refuse(what: string, remedy: string): never {
-  throw new Refusal([{ what, remedy }]);
+  throw new MoveRefusal([{ what, remedy }]);
 }
 
 const BEGIN_AGAIN =
@@ -87,7 +87,7 @@ export async function inspectMove(move: Move, from: PulsarConnection, to: Pulsar
     const findings = advice.map((note): Finding => ({ severity: 'advice', code: 'moveAtRisk', where, ...note }));
     return { findings, plan: { ...plan, isVerbatim } };
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof MoveRefusal)) throw error;
     return { findings: error.notes.map((note) => ({ severity: 'fault', code: 'moveRefused', where, ...note })) };
   }
 }
@@ -144,7 +144,7 @@ async function planNew(move: Move, from: PulsarConnection, to: PulsarConnection)
     if (policies.type === 'unauthorized') faults.push(unreadPolicies(move, policies.reason));
     else required(policies, `the policies of ${namespaceOf(move.topic)}`);
   }
-  if (faults.length > 0) throw new Refusal(faults);
+  if (faults.length > 0) throw new MoveRefusal(faults);
   const partitioner = partitionerFor(move, source, shape);
   return { source, destination, shape, partitioner, begun: undefined, advice: [...contradiction(move, survey)] };
 }
@@ -164,7 +164,7 @@ async function planBegun(move: Move, from: PulsarConnection, to: PulsarConnectio
     refuse(what, 'the source keeps its messages. To go on in spite of that, set accept: [grown]');
   }
   const shape = shapeOf(move, source, destination);
-  if (lacksHash(move, source, shape)) throw new Refusal([missingHash(source, shape, undefined)]);
+  if (lacksHash(move, source, shape)) throw new MoveRefusal([missingHash(source, shape, undefined)]);
   const partitioner = partitionerFor(move, source, shape);
   if (partitioner !== begun.partitioner && !hasGrown) {
     refuse(
@@ -235,7 +235,7 @@ async function checkCreation(
     );
   if (!hasNamespace) await checkTenant(admin, namespace);
   const badName = 'partitions' in shape && nameFault(as, shape.partitions);
-  if (badName) throw new Refusal([badName]);
+  if (badName) throw new MoveRefusal([badName]);
   if ('partitions' in shape) return;
   const obstacle = required(await admin.misreads(as), as) ? MISREAD_NAME : nameObstacle(as);
   if (obstacle !== undefined)

@@ -78,7 +78,7 @@ export function oauth2Token(options: OAuth2Options): TokenProvider & (() => Prom
 
 type Json = Readonly<Record<string, unknown>>;
 
-class Refused extends Error {}
+class TokenRefused extends Error {}
 
 async function requestToken({ issuerUrl, credentials, audience, scope }: OAuth2Options) {
   const issuer = URL.parse(issuerUrl);
@@ -108,7 +108,7 @@ async function requestToken({ issuerUrl, credentials, audience, scope }: OAuth2O
   const isBasicFirst = Array.isArray(offered) && !offered.includes('client_secret_post');
   const [first, second] = isBasicFirst ? [asBasic, inForm] : [inForm, asBasic];
   const granted = first().catch(async (error: unknown) => {
-    if (!(error instanceof Refused)) throw error;
+    if (!(error instanceof TokenRefused)) throw error;
     return second().catch((other: unknown) => {
       throw messageOf(other) === error.message ? error : new Error(`${error.message}; then ${messageOf(other)}`);
     });
@@ -126,7 +126,7 @@ interface Posted {
   readonly secrets?: readonly string[];
 }
 
-/** Gets a JSON document, or posts a form. Throws `Refused` for the statuses with which OAuth2 refuses a client. */
+/** Gets a JSON document, or posts a form. Throws `TokenRefused` for the statuses with which OAuth2 refuses a client. */
 async function ask(url: string, { form, authorization, secrets = [] }: Posted = {}): Promise<Json> {
   const headers = { accept: 'application/json', ...(authorization !== undefined && { authorization }) };
   // Do not follow redirects of a form, because a redirect could send the secret to another host.
@@ -147,5 +147,5 @@ async function ask(url: string, { form, authorization, secrets = [] }: Posted = 
   const said = [answer.error, answer.error_description].filter((part) => typeof part === 'string').join(': ');
   const reason = withoutSecrets(said, ...secrets);
   const message = `${url} answered with status ${response.status}${reason === '' ? '' : ` (${reason})`}`;
-  throw response.status === 400 || response.status === 401 ? new Refused(message) : new Error(message);
+  throw response.status === 400 || response.status === 401 ? new TokenRefused(message) : new Error(message);
 }

@@ -29,14 +29,14 @@ export interface WatchedProducer {
   leave(): void;
 }
 
-class Watch {
+class ThrottleWatch {
   readonly senders = new Set<Sender>();
   sentBytes = 0;
   isRunning = false;
 }
 
 export class Throttling {
-  private readonly watches = new WeakMap<Connection, Watch>();
+  private readonly watches = new WeakMap<Connection, ThrottleWatch>();
   private readonly apartUntilMs = new Map<string, number>();
 
   constructor(
@@ -49,7 +49,7 @@ export class Throttling {
   }
 
   join(connection: Connection, topic: string): WatchedProducer {
-    const watch = this.watches.get(connection) ?? new Watch();
+    const watch = this.watches.get(connection) ?? new ThrottleWatch();
     this.watches.set(connection, watch);
     const sender = { topic, load: 0, largestBytes: 0 };
     const start = () => void (watch.isRunning || watch.senders.size < 2 || this.run(connection, watch));
@@ -66,7 +66,7 @@ export class Throttling {
     };
   }
 
-  private async run(connection: Connection, watch: Watch): Promise<void> {
+  private async run(connection: Connection, watch: ThrottleWatch): Promise<void> {
     const { senders } = watch;
     const isShared = () => senders.size > 1 && senders.size === connection.users;
     watch.isRunning = true;

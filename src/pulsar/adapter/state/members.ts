@@ -45,7 +45,7 @@ const REFUSED_MS = 10_000;
 const SILENT_INTERVALS = 3;
 
 /** The processes that replicate one topic to one remote, including this one. */
-export class Group implements PausableMembers {
+export class ProcessGroup implements PausableMembers {
   private readonly listeners = new Set<() => void>();
   /** The number of processes that share the segments. Undefined until the state topic was read to its end. */
   private live: number | undefined;

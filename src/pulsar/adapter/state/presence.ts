@@ -3,7 +3,7 @@ import { getOrCreate, sleepOrAbort } from '../../../platform/index.js';
 import type { Clock, CursorWrite, MeetProcesses, ProcessNotice } from '../../../supervisor/ports/index.js';
 import type { StateFold } from './fold.js';
 import type { StateLog } from './log.js';
-import { Group, isSilent, type PausableMembers, type ProcessPlacement } from './members.js';
+import { isSilent, type PausableMembers, ProcessGroup, type ProcessPlacement } from './members.js';
 import { type Heartbeat, memberKey, parseStoreKey } from './records.js';
 
 export interface PresenceOptions {
@@ -49,7 +49,7 @@ export class Presence {
   /** Likewise. */
   audits: Heartbeat['audits'];
   /** The groups that this process has joined, by store key. Each heartbeat lists these keys. */
-  private readonly groups = new Map<string, Group>();
+  private readonly groups = new Map<string, ProcessGroup>();
   private beating: Promise<void> | undefined;
   private willBeat = false;
   private beatAtMs = Number.NEGATIVE_INFINITY;
@@ -77,7 +77,7 @@ export class Presence {
         // Write a heartbeat that no longer contains this topic, so that the other processes take over its segments soon.
         if (this.groups.delete(key)) this.beatSoon();
       };
-      const group = new Group(key, process, clock, leave, placement);
+      const group = new ProcessGroup(key, process, clock, leave, placement);
       if (this.isLoaded && log.isFollowing) {
         // A process may have become silent since the last update. All groups must agree on that, because it may come back.
         this.updateGroups();

@@ -20,7 +20,7 @@ interface Direction {
   readonly running: Set<string>;
 }
 
-export class SourceWatch {
+export class SourceCursorWatch {
   /** By destination. Empty while the cluster lacks the topic, or another process watches it. */
   private readonly directions = new Map<string, Direction>();
   private last: Cursors | undefined;

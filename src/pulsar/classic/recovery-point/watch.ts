@@ -6,14 +6,14 @@ import type { FollowedSubscription } from '../../../supervisor/runtime/subscript
 import type { ClassicCluster } from '../ports/index.js';
 import type { ClassicFollower } from '../sync/index.js';
 import { Site, type WatchOptions } from './site.js';
-import { SourceWatch } from './source.js';
+import { SourceCursorWatch } from './source.js';
 
 const LOOK_MS = 15_000;
 /** The follower has then read the cursors. */
 const FIRST_LOOK_MS = 4_000;
 
 export class RecoveryWatch {
-  private readonly sources = new Map<string, SourceWatch>();
+  private readonly sources = new Map<string, SourceCursorWatch>();
   private readonly stopping = sharedAbortController();
 
   constructor(
@@ -26,7 +26,7 @@ export class RecoveryWatch {
       return topic && cluster.classicTopics ? new Site(topic, cluster.classicTopics, cluster.replicators, own) : [];
     });
     for (const site of sites) {
-      const source = new SourceWatch(
+      const source = new SourceCursorWatch(
         site,
         sites.filter((other) => other !== site),
         own,
@@ -84,11 +84,11 @@ export class RecoveryWatch {
     return lines.length === 0 || lines.some(hasRole) ? follower : undefined;
   }
 
-  private judge(): ReturnType<SourceWatch['judge']> {
+  private judge(): ReturnType<SourceCursorWatch['judge']> {
     return [...this.sources.values()].flatMap((source) => source.judge());
   }
 
-  private async run(source: SourceWatch): Promise<void> {
+  private async run(source: SourceCursorWatch): Promise<void> {
     const { signal } = this.stopping;
     const pause = (ms: number) => sleepOrAbort(this.options.clock, ms, signal);
     await pause(FIRST_LOOK_MS);

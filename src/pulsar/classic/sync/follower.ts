@@ -8,7 +8,7 @@ import { allEnded, type ConcurrencyLimit, sharedAbortController, sleepOrAbort } 
 import { type Condition, type UnselectedStandby, unselectedConditions } from '../../../supervisor/core/health/index.js';
 import type { Random } from '../../../supervisor/ports/index.js';
 import type { FollowedSubscription } from '../../../supervisor/runtime/subscriptions/index.js';
-import { hasMirrorRole, Pace, planWatch, ROUND_MS, SLOW_ROUND_MS, STATISTICS_EVERY } from '../decide/index.js';
+import { hasMirrorRole, planWatch, ROUND_MS, SLOW_ROUND_MS, STATISTICS_EVERY, SyncPace } from '../decide/index.js';
 import type { FollowedTopic } from '../ports/index.js';
 import { ClusterView, type ViewOptions } from './cluster-view.js';
 import { StandbyDirection } from './direction.js';
@@ -43,7 +43,7 @@ function activeStateOf(active: ClusterView | undefined, standby: ClusterView): U
 export class ClassicFollower {
   readonly roles: Roles;
   private readonly directions: readonly Rounds[];
-  private readonly pace: Pace;
+  private readonly pace: SyncPace;
   private readonly createdAtMs: number;
   /** Those of the stored roles, which each command raises. */
   private terms = '';
@@ -60,7 +60,7 @@ export class ClassicFollower {
     );
     this.roles = new Roles(views, options);
     this.createdAtMs = options.clock.now();
-    this.pace = new Pace(this.createdAtMs);
+    this.pace = new SyncPace(this.createdAtMs);
     this.directions = views.flatMap((from) =>
       views
         .filter((to) => to !== from)

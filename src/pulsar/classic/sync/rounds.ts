@@ -1,6 +1,6 @@
 /** The rounds of the follower in one direction: each creates missing mirrors, compares the clusters, and acknowledges on mirrors. */
 import { messageOf } from '../../../modules/errors.js';
-import { type Pace, ROUND_MS } from '../decide/index.js';
+import { ROUND_MS, type SyncPace } from '../decide/index.js';
 import { type Planned, type StandbyDirection, sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
 import { Orphans, type OrphansOptions } from './orphans.js';
@@ -42,7 +42,7 @@ export class Rounds {
   constructor(
     readonly direction: StandbyDirection,
     private readonly roles: Roles,
-    private readonly pace: Pace,
+    private readonly pace: SyncPace,
     private readonly options: RoundsOptions,
   ) {
     this.orphans = new Orphans(direction, roles, options);

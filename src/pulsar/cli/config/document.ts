@@ -73,7 +73,7 @@ export function readDocument(text: string, file: string): ConfigDocument {
   // YAML reads a foreign comment and the compact JSON after it as one text.
   const cause = pasteFault(source, faults.length > 0 || isScalar(first?.contents));
   if (cause !== undefined || faults.length > 0) throw errorOf(file, cause === undefined ? faults : [cause]);
-  const values = new Values(file, lineAt);
+  const values = new DocumentValues(file, lineAt);
   const value = values.of(first?.contents);
   if (values.faults.length > 0) throw errorOf(file, values.faults);
   return { value, slips: values.slips, placeOf: (path) => values.placeOf(value, path) };
@@ -158,7 +158,7 @@ function unmasked(text: string): string {
 }
 
 /** Converts the nodes of one document. All uses of an anchor share its value. */
-class Values {
+class DocumentValues {
   readonly faults: Fault[] = [];
   readonly slips: Fault[] = [];
   private readonly anchors = new Map<string, { readonly value: unknown; readonly count: number }>();

@@ -15,7 +15,7 @@ export { metricsText } from './metrics.js';
 export { readableStatus } from './other-versions.js';
 export { storedOutageLines } from './outage-text.js';
 export { withOutageReports } from './outages.js';
-export { Progress } from './progress.js';
+export { ProgressLine } from './progress-line.js';
 export { remedyText } from './remedy.js';
 export { type StatusServer, type StatusServerOptions, startStatusServer } from './server.js';
 export { statusText } from './text.js';

@@ -4,7 +4,7 @@
  */
 import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { ClusterClock } from '../clock.js';
-import type { Link } from '../link/index.js';
+import type { PeerLink } from '../link/index.js';
 import { inTransaction, readFacts } from '../records.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import { readGenerations } from './listing.js';
@@ -18,7 +18,7 @@ const RETRY_MS = 10_000;
 interface LinkedPeer {
   readonly name: string;
   readonly isRunning: boolean;
-  readonly link: Pick<Link<unknown>, 'listGenerations'>;
+  readonly link: Pick<PeerLink<unknown>, 'listGenerations'>;
 }
 
 export class Learner<Data> {

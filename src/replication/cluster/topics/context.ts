@@ -4,7 +4,7 @@ import type { ClusterClock } from '../clock.js';
 import type { ClusterSettings } from '../settings.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import type { Described } from '../wire/index.js';
-import type { Slots } from './slots.js';
+import type { StoreSlots } from './store-slots.js';
 
 /** Connects the topics to the members and to the layouts. Each function must be quick. */
 export interface TopicHooks {
@@ -27,7 +27,7 @@ export interface Context<Data, Message> {
   readonly budget: RebatchBudget | undefined;
   readonly hooks: TopicHooks;
   /** For the calls of the store that many topics make at once. */
-  readonly slots: Slots;
+  readonly slots: StoreSlots;
   /** True while the store cannot keep up with the copies in either direction. Work that can wait must then leave it to them. */
   isStoreBusy(): boolean;
   /** A loop has found that the store of this cluster was restored. */

@@ -1,6 +1,6 @@
 /** The sending side of a cluster: a loop for each topic and peer that has work, and a small record for all others. */
 export type { TopicHooks } from './context.js';
+export type { SenderStatus } from './pair-tally.js';
 export type { GuardedPeer, SenderControls } from './peer-sender.js';
 export { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from './stored-progress.js';
-export type { SenderStatus } from './tally.js';
 export { Topics, type TopicsStatus } from './topics.js';

@@ -1,7 +1,13 @@
 /** The loop of a pair, from its opening until it has come to rest. */
 import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes, ReplicationReport, StoredBatch } from '../../send-queue/index.js';
-import { type LoopParts, ResumingSearch, type Run, type SegmentRecord, TopicLoop } from '../../send-queue/internal.js';
+import {
+  type LoopParts,
+  type LoopRun,
+  ResumingSearch,
+  type SegmentRecord,
+  TopicLoop,
+} from '../../send-queue/internal.js';
 import type { ReportFacts } from '../clock.js';
 import type { LinkDestination } from '../link/index.js';
 import type { Creation, Refusal } from '../wire/index.js';
@@ -53,7 +59,7 @@ export class OpenLoop<Data, Message extends MessageHashes> {
   readonly openedAtMs: number;
   /** True if it has read a batch of a local producer that the peer may lack. */
   hasFoundWrite = false;
-  readonly #run: Run;
+  readonly #run: LoopRun;
   readonly #destination: LinkDestination<Data>;
   readonly #unreached = new ResumingSearch();
   #lingersUntilMs = 0;

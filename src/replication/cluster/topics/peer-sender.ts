@@ -1,18 +1,18 @@
 /** Sends all topics to one peer. */
 import type { MessageHashes } from '../../send-queue/index.js';
 import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT, ReadHabit } from '../../send-queue/internal.js';
-import { Link } from '../link/index.js';
+import { PeerLink } from '../link/index.js';
 import type { Peer } from '../options.js';
 import { Backlogs } from './backlogs.js';
 import type { Catalog } from './catalog.js';
 import { Checker } from './checker.js';
 import type { Context } from './context.js';
 import { Pair } from './pair.js';
+import { PairTally, type SenderStatus } from './pair-tally.js';
+import { PairTurns } from './pair-turns.js';
 import type { PeerSide } from './sides.js';
-import { type SenderStatus, Tally } from './tally.js';
 import { TimedBudget } from './timed-budget.js';
 import type { Topic } from './topic.js';
-import { Turns } from './turns.js';
 
 /** A busy loop finds a restore with its next copy. Its checks make its batches deletable. */
 const CHECK_EVERY_MS = 10_000;
@@ -28,12 +28,12 @@ export interface GuardedPeer<Data> extends Peer<Data> {
 }
 
 export class PeerSender<Data, Message extends MessageHashes> {
-  readonly link: Link<Data>;
+  readonly link: PeerLink<Data>;
   readonly confirmStart: GuardedPeer<Data>['confirmStart'];
   readonly waitsSinceMs: number;
   readonly pairs = new Set<Pair<Data, Message>>();
-  readonly tally = new Tally(this.pairs);
-  readonly turns: Turns<Data, Message>;
+  readonly tally = new PairTally(this.pairs);
+  readonly turns: PairTurns<Data, Message>;
   readonly checker: Checker<Data, Message>;
   readonly backlogs: Backlogs<Data, Message>;
   /** What its loops share. */
@@ -52,7 +52,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
     const { clock, settings, budget } = context;
     this.confirmStart = peer.confirmStart;
     this.waitsSinceMs = peer.waitsSinceMs ?? clock.nowMs;
-    this.link = new Link({
+    this.link = new PeerLink({
       from: settings.cluster,
       to: name,
       send: (request) => peer.send(request),
@@ -63,7 +63,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
       onState: () => this.#followLink(),
       onUnreachable: (cause) => clock.report('unreachable', 'the peer cannot be reached', { peer: name, cause }),
     });
-    this.turns = new Turns(context, () => this.isRunning);
+    this.turns = new PairTurns(context, () => this.isRunning);
     this.checker = new Checker(this);
     this.backlogs = new Backlogs(context, this.tally.lagging);
     this.#budget = budget && new TimedBudget(budget, clock);

@@ -2,7 +2,7 @@
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout } from '../../send-queue/index.js';
 import type { LoopParts } from '../../send-queue/internal.js';
-import type { Link } from '../link/index.js';
+import type { PeerLink } from '../link/index.js';
 import type { TopicFacts, TopicId } from '../store.js';
 import type { Context } from './context.js';
 
@@ -26,7 +26,7 @@ export interface TopicSide {
 export interface PeerSide<Data, Message> {
   readonly context: Context<Data, Message>;
   readonly name: string;
-  readonly link: Link<Data>;
+  readonly link: PeerLink<Data>;
   readonly loopParts: Omit<LoopParts<Data, Message>, 'run' | 'source' | 'destination' | 'format' | 'owner'>;
   /** The lag of the topics that it has found at its start counts from this time. */
   readonly waitsSinceMs: number;

@@ -1,7 +1,7 @@
 /** Presents one generation of a topic to a loop. */
 import { checkObject } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../send-queue/index.js';
-import type { LoopSource, Run } from '../../send-queue/internal.js';
+import type { LoopRun, LoopSource } from '../../send-queue/internal.js';
 import { inTransaction, layoutOf, readFacts } from '../records.js';
 import type { TopicFacts } from '../store.js';
 import type { PeerSide, TopicSide } from './sides.js';
@@ -19,7 +19,7 @@ export interface SourcePair<Data, Message> {
  */
 export function sourceOf<Data, Message extends MessageHashes>(
   { topic, sender, progressOwner }: SourcePair<Data, Message>,
-  run: Run,
+  run: LoopRun,
 ): LoopSource<Data> {
   const { store, slots, settings } = sender.context;
   const { name } = topic.id;

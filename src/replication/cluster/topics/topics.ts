@@ -9,11 +9,11 @@ import type { WaitForAllOptions, WaitOptions, Write } from '../replication.js';
 import type { BlockedBatch, TopicStatus } from '../status.js';
 import type { TopicId } from '../store.js';
 import { Catalog } from './catalog.js';
+import { ChangePoller } from './change-poller.js';
 import type { Context } from './context.js';
 import { statusOf } from './pair-status.js';
 import { type GuardedPeer, PeerSender } from './peer-sender.js';
-import { Poller } from './poller.js';
-import { Slots } from './slots.js';
+import { StoreSlots } from './store-slots.js';
 import { storeSkip } from './stored-progress.js';
 import type { Topic } from './topic.js';
 import { Waits } from './waits.js';
@@ -37,7 +37,7 @@ export class Topics<Data, Message extends MessageHashes> {
   readonly #context: Context<Data, Message>;
   readonly #peers = new Map<string, PeerSender<Data, Message>>();
   readonly #catalog: Catalog<Data, Message>;
-  readonly #poller: Poller<Data, Message>;
+  readonly #poller: ChangePoller<Data, Message>;
   readonly #waits: Waits<Data, Message>;
   readonly #withCopies = new Set<string>();
   #restoredAtMs: number | undefined;
@@ -49,7 +49,7 @@ export class Topics<Data, Message extends MessageHashes> {
     const { clock } = parts;
     this.#context = {
       ...parts,
-      slots: new Slots(clock),
+      slots: new StoreSlots(clock),
       isStoreBusy: () => clock.nowMs < this.#busyUntilMs,
       onSourceRestored: () => this.takeRestore(),
     };
@@ -59,7 +59,7 @@ export class Topics<Data, Message extends MessageHashes> {
         for (const sender of this.#peers.values()) sender.add(topic, isOld);
       },
     });
-    this.#poller = new Poller(this.#context, this.#catalog);
+    this.#poller = new ChangePoller(this.#context, this.#catalog);
     this.#waits = new Waits(this.#context, this.#catalog, this.#peers);
   }
 

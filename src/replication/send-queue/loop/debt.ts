@@ -1,6 +1,7 @@
 /** Pays the budget for the re-batching of one segment. The cost is known only after decoding, so a segment pays afterwards. */
+
+import type { LoopRun } from './loop-run.js';
 import type { RebatchBudget, RebatchCost } from './ports.js';
-import type { Run } from './run.js';
 
 export class Debt {
   /** The request that the budget has not granted yet. */
@@ -9,7 +10,7 @@ export class Debt {
   /** `run` is a job of the debt alone. */
   constructor(
     private readonly budget: RebatchBudget | undefined,
-    private readonly run: Run,
+    private readonly run: LoopRun,
     private readonly onPaid: () => void,
   ) {}
 

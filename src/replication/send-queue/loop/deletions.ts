@@ -4,11 +4,11 @@ import type { Segment } from '../../../modules/layout/index.js';
 import { TICK_MS } from '../../../modules/tasks/index.js';
 import { batchOf, type Claim, highestOf, includes, justBefore, textOf } from './evidence.js';
 import { hullOf } from './exclusions.js';
+import type { LoopRun } from './loop-run.js';
 import { copiedUpTo } from './losses.js';
 import { hasNoBatch, lastSeenIn, type PositionSpan, type Progress, releasedBy } from './progress.js';
 import type { ProgressKeeper } from './progress-keeper.js';
 import { type ReadResult, readBatches } from './reads.js';
-import type { Run } from './run.js';
 import type { Shared } from './shared.js';
 import type { View } from './view.js';
 
@@ -20,8 +20,8 @@ interface InspectedSegment<Data> {
   readonly segment: Segment;
   readonly producer: string;
   readonly progress: ProgressKeeper<Data>;
-  refreshProgress(run: Run): Promise<Progress>;
-  compare(run: Run): Promise<{ readonly view: View }>;
+  refreshProgress(run: LoopRun): Promise<Progress>;
+  compare(run: LoopRun): Promise<{ readonly view: View }>;
 }
 
 /** A read of the batches to copy. */
@@ -84,7 +84,7 @@ export class Deletions<Data, Message> {
   }
 
   /** Returns undefined if the read needs no further look, as most reads do. */
-  inspect(run: Run, read: InspectedRead<Data>): Promise<void> | undefined {
+  inspect(run: LoopRun, read: InspectedRead<Data>): Promise<void> | undefined {
     // An earlier loop can have ended before it had stored a loss that it had reported.
     if (this.#lost !== undefined) this.#storeLoss(this.#lost.after, this.#lost.upTo);
     if (read.retention === undefined) return read.isLate ? this.#inspectUnnamed(run, read) : undefined;
@@ -97,7 +97,7 @@ export class Deletions<Data, Message> {
     return undefined;
   }
 
-  async #inspectNamed(run: Run, read: InspectedRead<Data>, { after: known, upTo }: PositionSpan): Promise<void> {
+  async #inspectNamed(run: LoopRun, read: InspectedRead<Data>, { after: known, upTo }: PositionSpan): Promise<void> {
     const copied = await this.#copied(run, ({ all }) => isAfter(upTo, all));
     // A run that has ended reports nothing, so the next reader must judge this gap again.
     if (run.isOver) return;
@@ -125,7 +125,7 @@ export class Deletions<Data, Message> {
   }
 
   /** Positions may have gaps. So a deletion shows only if a batch that the loop has seen is gone, with all earlier batches. */
-  async #inspectUnnamed(run: Run, { after, batches, reopen }: InspectedRead<Data>): Promise<void> {
+  async #inspectUnnamed(run: LoopRun, { after, batches, reopen }: InspectedRead<Data>): Promise<void> {
     const { segment, progress } = this.source;
     const seen = later(after, lastSeenIn(progress.current));
     const isExplained = (stored: Progress): boolean => {
@@ -162,13 +162,13 @@ export class Deletions<Data, Message> {
     this.#judgedUpTo = later(upTo, seen);
   }
 
-  async #hasBatchUpTo(run: Run, limit: SourcePosition | undefined): Promise<boolean> {
+  async #hasBatchUpTo(run: LoopRun, limit: SourcePosition | undefined): Promise<boolean> {
     const read = { segment: this.source.segment, after: undefined, maxBatches: 1 };
     const { batches } = await readBatches(this.shared, run, read);
     return batches.some(({ position }) => !isAfter(position, limit));
   }
 
-  async #copied(run: Run, isLoss: (copied: Copied) => boolean): Promise<Copied> {
+  async #copied(run: LoopRun, isLoss: (copied: Copied) => boolean): Promise<Copied> {
     if (this.#lastLoss !== undefined && run.nowMs < this.#lastLoss.atMs + CHASE_MS) return this.#lastLoss.copied;
     let copied = await this.#ask(run);
     if (isLoss(copied)) {
@@ -181,7 +181,7 @@ export class Deletions<Data, Message> {
     return copied;
   }
 
-  async #ask(run: Run): Promise<Copied> {
+  async #ask(run: LoopRun): Promise<Copied> {
     const { segment, producer, progress } = this.source;
     const stored = await this.source.refreshProgress(run);
     const { view } = await this.source.compare(run);
@@ -198,7 +198,7 @@ export class Deletions<Data, Message> {
     if (this.#lost !== progress.current.lost) progress.update({ lost: this.#lost });
   }
 
-  #report(run: Run, after: SourcePosition | undefined, upTo: SourcePosition | undefined, problem: string): void {
+  #report(run: LoopRun, after: SourcePosition | undefined, upTo: SourcePosition | undefined, problem: string): void {
     const span = { after: textOf(after), upTo: textOf(upTo) };
     const from = span.after === undefined ? '' : ` after ${span.after}`;
     const to = span.upTo === undefined ? '' : ` up to ${span.upTo}`;

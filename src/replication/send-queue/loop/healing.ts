@@ -2,10 +2,10 @@
 import { hasReached, later } from '../../../modules/entry/index.js';
 import { formatRange } from '../../../modules/ring/index.js';
 import { batchOf, type Claim, cursorAt, type InheritedClaim, justBefore, textOf } from './evidence.js';
+import type { LoopRun } from './loop-run.js';
 import { harmOf, intactUpTo, rewind } from './losses.js';
 import { type ReadResult, readBatches } from './reads.js';
 import { pauseBeforeHealing, type RepeatedLosses, withLoss } from './repeated-losses.js';
-import type { Run } from './run.js';
 import type { Shared } from './shared.js';
 import type { Comparison, SourceSegment } from './source-segment.js';
 import type { View } from './view.js';
@@ -40,7 +40,7 @@ export class Healer<Data, Message> {
   }
 
   /** Compares the progress with the destination. If the same loss keeps returning, this takes until the pause or the loss has ended. */
-  async compare(run: Run): Promise<Comparison> {
+  async compare(run: LoopRun): Promise<Comparison> {
     let comparison = await this.source.compareTwice(run);
     const repeated = this.#withLossIn(comparison.view, comparison.losses?.own ?? []);
     const pauseMs = repeated === undefined ? 0 : pauseBeforeHealing(repeated);
@@ -58,7 +58,7 @@ export class Healer<Data, Message> {
   }
 
   /** Returns false, and changes nothing, if a second loop has healed the segment. The view can be older than that healing. */
-  async heal(run: Run, { view, heals }: Comparison, lost: readonly Claim[]): Promise<boolean> {
+  async heal(run: LoopRun, { view, heals }: Comparison, lost: readonly Claim[]): Promise<boolean> {
     const { shared, source } = this;
     const start = await readBatches(shared, run, { segment: source.segment, after: undefined, maxBatches: 1 });
     await source.refreshProgress(run);
@@ -69,7 +69,7 @@ export class Healer<Data, Message> {
   }
 
   /** After a repeated loss, looks at the destination until it shows the new copies. That tells real failovers from a fault. */
-  async awaitProof(run: Run, onSuspicion: () => void): Promise<void> {
+  async awaitProof(run: LoopRun, onSuspicion: () => void): Promise<void> {
     for (let looks = 1; this.#repeated !== undefined && this.needsProof; looks++) {
       const { lost } = this.#repeated;
       await run.backOff(looks);
@@ -97,7 +97,7 @@ export class Healer<Data, Message> {
 /** Moves the cursor back to what the destination still has. `start` is a read of the oldest batch. */
 function healOwnCopies<Data, Message>(
   source: SourceSegment<Data, Message>,
-  run: Run,
+  run: LoopRun,
   { view, lost, start }: { readonly view: View; readonly lost: readonly Claim[]; readonly start: ReadResult<Data> },
 ): void {
   const { segment, producer, pauses, deletions } = source;
@@ -131,7 +131,7 @@ function healOwnCopies<Data, Message>(
 /** Reports the lost copies of pruned ancestors, and then expects only what the destination still has of them. */
 export function giveUpAncestors<Data, Message>(
   source: SourceSegment<Data, Message>,
-  run: Run,
+  run: LoopRun,
   { view, lost }: { readonly view: View; readonly lost: readonly InheritedClaim[] },
 ): void {
   const kept: InheritedClaim[] = [];

@@ -4,10 +4,10 @@
  */
 import { isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
+import type { LoopRun } from './loop-run.js';
 import { lacksFirst } from './progress.js';
 import type { ProgressKeeper } from './progress-keeper.js';
 import { readBatches } from './reads.js';
-import type { Run } from './run.js';
 import type { Shared } from './shared.js';
 
 /** The size of a read that follows a copy. No limit of memory counts these batches. */
@@ -20,7 +20,7 @@ export class Lookout<Data, Message> {
   #lastCopy: SourcePosition | undefined;
 
   constructor(
-    readonly run: Run,
+    readonly run: LoopRun,
     private readonly shared: Shared<Data, Message>,
     private readonly source: { readonly segment: Segment; readonly progress: ProgressKeeper<Data> },
   ) {}

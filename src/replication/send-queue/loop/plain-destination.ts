@@ -1,9 +1,9 @@
 /** Presents the destination of `replicateTopic` to its loop. */
 import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { DescribedSegment, DescribeRequest, SegmentResponse } from '../receiver/messages.js';
+import type { LoopRun } from './loop-run.js';
 import type { ReplicationDestination } from './ports.js';
 import { RoundTrip } from './round-trip.js';
-import type { Run } from './run.js';
 import { copyRequestOf, type RunRequest } from './runs.js';
 import { COPY_BYTES } from './settings.js';
 import type { LoopDestination } from './shared.js';
@@ -17,7 +17,7 @@ export class PlainDestination<Data> implements LoopDestination<Data> {
 
   constructor(
     private readonly destination: ReplicationDestination<Data>,
-    private readonly run: Run,
+    private readonly run: LoopRun,
     maxRequestBytes: number,
   ) {
     this.#stopwatch = new Stopwatch(run);

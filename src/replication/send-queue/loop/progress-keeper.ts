@@ -2,6 +2,7 @@
 import { formatSourcePosition, later } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { Changes } from '../../../modules/tasks/index.js';
+import type { LoopRun } from './loop-run.js';
 import {
   formatProgress,
   hasFallen,
@@ -13,7 +14,6 @@ import {
   parseProgress,
 } from './progress.js';
 import { isAhead, withStored } from './progress-merge.js';
-import type { Run } from './run.js';
 import type { LoopParts } from './shared.js';
 
 /** Old progress only makes the next process read more, so it is not worth a write for each request. */
@@ -30,7 +30,7 @@ export class ProgressKeeper<Data> {
   #restsUntilMs = 0;
 
   constructor(
-    readonly run: Run,
+    readonly run: LoopRun,
     private readonly loop: Pick<LoopParts<Data, unknown>, 'source' | 'owner'>,
     private readonly owner: { readonly producer: string; readonly segment: Segment },
     private readonly beforeSave: BeforeSave,
@@ -63,12 +63,12 @@ export class ProgressKeeper<Data> {
   }
 
   /** Reads what the store has now. */
-  load(run: Run): Promise<Progress> {
+  load(run: LoopRun): Promise<Progress> {
     return run.ask('loadProgress', () => this.#read());
   }
 
   /** Like `load`, and takes over what a second loop has found out. */
-  async refresh(run: Run): Promise<Progress> {
+  async refresh(run: LoopRun): Promise<Progress> {
     const saved = this.#saved;
     const stored = await this.load(run);
     this.#merge(stored, saved);

@@ -3,8 +3,8 @@ import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { formatRange, type HashRange, overlaps } from '../../../modules/ring/index.js';
 import { type InheritedClaim, keysWithout, outside, rangesOf, textOf, within } from './evidence.js';
+import type { LoopRun } from './loop-run.js';
 import { bequestOf, type Progress } from './progress.js';
-import type { Run } from './run.js';
 import type { SourceSegment } from './source-segment.js';
 import type { View } from './view.js';
 
@@ -42,7 +42,7 @@ function takenOverBy({ createdAtEpoch, range }: Segment, { takenOver }: Progress
 /** Call it when all parents in the layout are drained. Afterwards, the segment has taken over all its keys. */
 export async function giveUpPrunedParents<Data, Message>(
   source: SourceSegment<Data, Message>,
-  run: Run,
+  run: LoopRun,
   { view, takePruned }: { readonly view: View; readonly takePruned: () => readonly PrunedSegment[] },
 ): Promise<void> {
   const { segment, producer, progress } = source;
@@ -75,7 +75,7 @@ function withBequests(
   return result;
 }
 
-function report(run: Run, keys: HashRange, pruned: readonly PrunedSegment[]): void {
+function report(run: LoopRun, keys: HashRange, pruned: readonly PrunedSegment[]): void {
   const harm = `Messages for the keys ${formatRange(keys)} can be missing`;
   const known = pruned.filter(({ range }) => overlaps(range, keys));
   for (const { segmentId, cursor } of known) {

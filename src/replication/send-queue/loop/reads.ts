@@ -4,9 +4,9 @@ import { checkInteger, checkList, IsthmusError, isRecord, refuseArgument } from 
 import type { Segment } from '../../../modules/layout/index.js';
 import { ownBatch, ownPosition } from '../input.js';
 import type { QueuedBatch } from '../types.js';
+import type { LoopRun } from './loop-run.js';
 import type { BatchFormat, RetainedBatches, StoredBatch } from './ports.js';
 import { NO_BYTE_LIMIT } from './read-habit.js';
-import type { Run } from './run.js';
 import type { Shared } from './shared.js';
 
 const LOOK_BYTES = 64 * 1024;
@@ -43,7 +43,7 @@ export interface Read {
  */
 export async function readBatches<Data, Message>(
   { source, format, layout, readHabit }: Shared<Data, Message>,
-  run: Run,
+  run: LoopRun,
   read: Read,
 ): Promise<ReadResult<Data>> {
   const { segment, after, maxBatches, isPoll, expected } = read;

@@ -2,12 +2,12 @@
 import { checkInteger, checkObject } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../../modules/re-batcher/index.js';
 import { TICK_MS } from '../../../modules/tasks/index.js';
+import { LoopRun } from './loop-run.js';
 import { EqualShares } from './memory.js';
 import { Overtaking } from './overtaking.js';
 import { PlainDestination } from './plain-destination.js';
 import type { ReplicateTopicOptions, ReplicationDestination, ReplicationSource } from './ports.js';
 import { ReadHabit } from './read-habit.js';
-import { Run } from './run.js';
 import { checkPorts, settingsOf } from './settings.js';
 import type { TopicReplication } from './status.js';
 import { TopicLoop } from './topic-loop.js';
@@ -37,7 +37,7 @@ export function replicateTopic<Data, Message extends MessageHashes>(
 ): TopicReplication {
   checkPorts(source, destination);
   const settings = settingsOf(options, source.cluster);
-  const run = new Run(options);
+  const run = new LoopRun(options);
   const loop = new TopicLoop({
     run,
     source: {

@@ -4,11 +4,11 @@ import { messageOf } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../../modules/re-batcher/index.js';
 import type { CopyAnswer } from '../receiver/messages.js';
 import { type Obstacle, UnwritableDestination } from './blockade.js';
+import type { Blockage, OutgoingRequest } from './copy-outbox.js';
 import { textOf } from './evidence.js';
-import type { Blockage, OutgoingRequest } from './outbox.js';
-import type { Reader } from './reader.js';
+import type { LoopRun } from './loop-run.js';
+import type { QueueReader } from './queue-reader.js';
 import type { RequestSize } from './request-size.js';
-import type { Run } from './run.js';
 import type { Shared } from './shared.js';
 import type { SourceSegment } from './source-segment.js';
 
@@ -48,9 +48,9 @@ export class Retries<Data, Message extends MessageHashes> {
   constructor(
     private readonly shared: Shared<Data, Message>,
     private readonly source: SourceSegment<Data, Message>,
-    private readonly run: Run,
+    private readonly run: LoopRun,
     private readonly size: RequestSize,
-    private readonly reader: Pick<Reader<Data, Message>, 'firstUnconfirmed'>,
+    private readonly reader: Pick<QueueReader<Data, Message>, 'firstUnconfirmed'>,
     private readonly onBlocked: () => void,
   ) {}
 

@@ -4,14 +4,14 @@ import type { Segment } from '../../../modules/layout/index.js';
 import type { MessageHashes } from '../../../modules/re-batcher/index.js';
 import { coverTogether, intersection, overlaps } from '../../../modules/ring/index.js';
 import type { BatchBlockage } from './blockade.js';
-import { Copier } from './copier.js';
 import { textOf } from './evidence.js';
 import { giveUpAncestors, Healer } from './healing.js';
+import type { LoopRun } from './loop-run.js';
 import { bequestOf, type Progress, withBequest } from './progress.js';
 import { giveUpPrunedParents, type PrunedSegment } from './pruned-parents.js';
 import { readBatches } from './reads.js';
 import { Release } from './release.js';
-import type { Run } from './run.js';
+import { SegmentCopier } from './segment-copier.js';
 import type { SegmentRecord, Troubles } from './segment-record.js';
 import type { Shared } from './shared.js';
 import { advanceWindows, lastSkippedIn } from './skipped-end.js';
@@ -27,11 +27,11 @@ export type State<Data, Message extends MessageHashes> =
   | { readonly type: 'loading' }
   | { readonly type: 'waiting' }
   /** The segment compares its progress with the destination, and heals a loss. */
-  | { readonly type: 'opening'; readonly run: Run }
-  | { readonly type: 'copying'; readonly run: Run; readonly copier: Copier<Data, Message> }
+  | { readonly type: 'opening'; readonly run: LoopRun }
+  | { readonly type: 'copying'; readonly run: LoopRun; readonly copier: SegmentCopier<Data, Message> }
   /** The segment holds no batches until the next attempt of the batch that blocks it. */
-  | { readonly type: 'blocked'; readonly run: Run }
-  | { readonly type: 'drained'; readonly run: Run };
+  | { readonly type: 'blocked'; readonly run: LoopRun }
+  | { readonly type: 'drained'; readonly run: LoopRun };
 
 const SHOWN_STATES = {
   loading: 'starting',
@@ -268,7 +268,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     progress.update({ takenOver: coverTogether(takenOver, segment.range) ? [segment.range] : takenOver });
   }
 
-  async #open(run: Run): Promise<void> {
+  async #open(run: LoopRun): Promise<void> {
     const { shared, source, family } = this;
     const comparison = await this.#healer.compare(run);
     if (run.isOver) return;
@@ -295,7 +295,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
       onSuspicion: () => family.reopen([this]),
       onBlocked: () => this.#becomeBlocked(),
     };
-    this.#enter({ type: 'copying', run, copier: new Copier(shared, source, run, view, events) });
+    this.#enter({ type: 'copying', run, copier: new SegmentCopier(shared, source, run, view, events) });
     run.start(() => this.#healer.awaitProof(run, events.onSuspicion));
   }
 
@@ -314,7 +314,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
     });
   }
 
-  #finish(run: Run): void {
+  #finish(run: LoopRun): void {
     const lastSkipped = lastSkippedIn(this.source.progress.current);
     if (lastSkipped === undefined) {
       this.#takeEnd();
@@ -347,7 +347,7 @@ export class SegmentSender<Data, Message extends MessageHashes> {
   }
 
   /** The first empty read after the seal ends a segment. A read from a replica that lags does so too early. */
-  async #hasGrown(run: Run): Promise<boolean> {
+  async #hasGrown(run: LoopRun): Promise<boolean> {
     const { segment, progress } = this.source;
     const read = { segment, after: progress.current.cursor, maxBatches: 1, isPoll: true };
     const [late] = (await readBatches(this.shared, run, read)).batches;

@@ -1,6 +1,6 @@
 /** A call of the host whose result all segments need, such as the read of the layout. */
 import { backoffMs } from '../../../modules/backoff.js';
-import type { Run } from './run.js';
+import type { LoopRun } from './loop-run.js';
 
 export interface Call<Value> {
   readonly name: string;
@@ -16,13 +16,13 @@ export class SharedCall<Value> {
   /** Each waiter needs the call with its number, or a later call. */
   #waiters: { readonly number: number; readonly resolve: () => void }[] = [];
   /** The calls since the last success. */
-  #open: Run[] = [];
+  #open: LoopRun[] = [];
   #started = 0;
   #succeeded = 0;
   #lastStartMs = 0;
 
   constructor(
-    private readonly run: Run,
+    private readonly run: LoopRun,
     private readonly call: Call<Value>,
   ) {}
 
@@ -55,7 +55,7 @@ export class SharedCall<Value> {
     if (last === undefined || this.#seemsToHang(last)) this.#start();
   }
 
-  #seemsToHang(last: Run): boolean {
+  #seemsToHang(last: LoopRun): boolean {
     const patienceMs = backoffMs({ initialMs: this.call.patienceMs, maxMs: Infinity }, this.#open.length - 1);
     // A call that has failed is retried by its own run.
     return this.run.nowMs - this.#lastStartMs >= patienceMs && last.failure?.code !== 'callFailed';

@@ -2,12 +2,12 @@
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout, Segment } from '../../../modules/layout/index.js';
 import type { SegmentResponse } from '../receiver/messages.js';
+import type { LoopRun } from './loop-run.js';
 import type { Memory } from './memory.js';
 import type { Overtaking } from './overtaking.js';
 import type { BatchFormat, RebatchBudget, ReplicationDestination, ReplicationSource, StoredBatch } from './ports.js';
 import type { ReadHabit } from './read-habit.js';
 import type { ReadLimit } from './read-size.js';
-import type { Run } from './run.js';
 import type { RunRequest } from './runs.js';
 import type { Settings } from './settings.js';
 import type { SharedCall } from './shared-call.js';
@@ -41,7 +41,7 @@ export interface LoopOwner {
 }
 
 export interface LoopParts<Data, Message> {
-  readonly run: Run;
+  readonly run: LoopRun;
   readonly source: LoopSource<Data>;
   readonly destination: LoopDestination<Data>;
   readonly format: BatchFormat<Data, Message>;

@@ -7,8 +7,8 @@ import { isAfter, isSameEntry, later, type SourcePosition } from '../../../modul
 import { type HashRange, overlaps } from '../../../modules/ring/index.js';
 import { withAncestors } from './ancestors.js';
 import { textOf, withClaims } from './evidence.js';
+import type { LoopRun } from './loop-run.js';
 import type { Progress } from './progress.js';
-import type { Run } from './run.js';
 import type { CopyRun } from './runs.js';
 import type { Shared } from './shared.js';
 import type { SourceSegment } from './source-segment.js';
@@ -29,7 +29,7 @@ export function lastSkippedIn({ skipped, cursor }: Progress): SourcePosition | u
 export async function advanceWindows<Data, Message>(
   { destination }: Shared<Data, Message>,
   source: SourceSegment<Data, Message>,
-  run: Run,
+  run: LoopRun,
   upTo: SourcePosition,
 ): Promise<boolean> {
   const { producer, segment, progress } = source;

@@ -8,11 +8,11 @@ import { Blockade } from './blockade.js';
 import { Deletions } from './deletions.js';
 import { highestOf } from './evidence.js';
 import { Lookout } from './lookout.js';
+import type { LoopRun } from './loop-run.js';
 import { type Losses, lossesIn, sourcesOf } from './losses.js';
 import { Pauses } from './pauses.js';
 import type { Progress } from './progress.js';
 import { ProgressKeeper } from './progress-keeper.js';
-import type { Run } from './run.js';
 import type { Troubles } from './segment-record.js';
 import type { Shared } from './shared.js';
 import { SourceWatch } from './source-watch.js';
@@ -53,12 +53,12 @@ export class SourceSegment<Data, Message> {
     this.pauses = new Pauses(segment.range);
   }
 
-  newJob(): Run {
+  newJob(): LoopRun {
     return this.shared.run.job(this.segment.segmentId);
   }
 
   /** The progress of a pruned segment is deleted. So a result counts only after a read of the layout, which then ends `run`. */
-  async refreshProgress(run: Run): Promise<Progress> {
+  async refreshProgress(run: LoopRun): Promise<Progress> {
     const stored = await this.progress.refresh(run);
     await run.follow(this.shared.layout.fresh());
     return stored;
@@ -72,12 +72,12 @@ export class SourceSegment<Data, Message> {
   }
 
   /** Retries until the destination answers. */
-  compare(run: Run): Promise<Comparison> {
+  compare(run: LoopRun): Promise<Comparison> {
     return run.insist('describe', () => this.compareOnce());
   }
 
   /** The destination reads its layout and its windows without a transaction, so one view can miss windows during a layout change. */
-  async compareTwice(run: Run): Promise<Comparison> {
+  async compareTwice(run: LoopRun): Promise<Comparison> {
     const comparison = await this.compare(run);
     if (comparison.losses === undefined) return comparison;
     await run.sleep(TICK_MS);

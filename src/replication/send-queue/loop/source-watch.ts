@@ -7,11 +7,11 @@ import type { Segment } from '../../../modules/layout/index.js';
 import { Changes } from '../../../modules/tasks/index.js';
 import { batchOf, highestOf, somewhereBefore, textOf } from './evidence.js';
 import { liesIn } from './exclusions.js';
+import type { LoopRun } from './loop-run.js';
 import { differ, provesRestore, type Traits } from './missing-batch.js';
 import { hasFallen, type PositionSpan, type Progress, releasedBy } from './progress.js';
 import { type ProgressKeeper, SAVE_EVERY_MS } from './progress-keeper.js';
 import { type ReadBatch, type ReadResult, type Retention, readBatches } from './reads.js';
-import type { Run } from './run.js';
 import type { Shared } from './shared.js';
 
 /** A watch whose reads hang or lag drops further searches. */
@@ -61,7 +61,7 @@ export class SourceWatch<Data, Message> {
   #hole: Hole | undefined;
 
   constructor(
-    readonly run: Run,
+    readonly run: LoopRun,
     private readonly shared: Shared<Data, Message>,
     private readonly source: { readonly segment: Segment; readonly progress: ProgressKeeper<Data> },
     hole: Hole | undefined,

@@ -3,7 +3,7 @@
  * arrive in the order of their sizes, and the destination refuses those that come too early.
  */
 import { TICK_MS } from '../../../modules/tasks/index.js';
-import type { Run } from './run.js';
+import type { LoopRun } from './loop-run.js';
 import type { Stopwatch } from './stopwatch.js';
 
 /** A request of this part of the full size shows how long the link needs. */
@@ -32,7 +32,7 @@ export class Spacing {
   #responseMs = TICK_MS;
 
   constructor(
-    private readonly run: Pick<Run, 'pause' | 'follow'>,
+    private readonly run: Pick<LoopRun, 'pause' | 'follow'>,
     private readonly stopwatch: Stopwatch,
     private readonly roundTrip: { readonly ms: number | undefined },
     private readonly fullBytes: number,

@@ -1,5 +1,5 @@
 /** Times calls more finely than the ticks of a loop do. Its short timers run only while a recent call is open. */
-import type { Run } from './run.js';
+import type { LoopRun } from './loop-run.js';
 
 const STEP_MS = 4;
 /** No usual link takes longer. A slower call counts as at least this long. */
@@ -12,7 +12,7 @@ export class Stopwatch {
   #lastStartMs = 0;
   #isRunning = false;
 
-  constructor(private readonly run: Pick<Run, 'start' | 'pause'>) {}
+  constructor(private readonly run: Pick<LoopRun, 'start' | 'pause'>) {}
 
   /** `onResponse` gets the time of a call that has succeeded. */
   async time<Response>(call: () => Promise<Response>, onResponse: (elapsedMs: number) => void): Promise<Response> {

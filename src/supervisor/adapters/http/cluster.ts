@@ -1,5 +1,5 @@
 import type { SupervisedCluster } from '../../ports/index.js';
-import { Link } from './link.js';
+import { HttpLink } from './http-link.js';
 import { createHttpPeerChannel, type HttpPeer } from './peer-channel.js';
 import { type HttpRemoteTopicOptions, remoteTopicOn } from './remote-topic.js';
 import { SharedCalls } from './shared-calls.js';
@@ -23,7 +23,7 @@ export interface HttpClusterOptions extends HttpPeer, Omit<HttpRemoteTopicOption
 export function createHttpCluster(given: HttpClusterOptions): SupervisedCluster {
   const options = { ...given, allowedHosts: [...(given.allowedHosts ?? [])] };
   const { name } = options;
-  const shared = new SharedCalls(new Link({ ...options, cluster: name, peer: options }));
+  const shared = new SharedCalls(new HttpLink({ ...options, cluster: name, peer: options }));
   return {
     name,
     isRemote: true,

@@ -23,7 +23,7 @@ import {
   type WatchedTopic,
 } from './copy-messages.js';
 import { CopyReceiver } from './copy-receiver.js';
-import { Refusal } from './refusal.js';
+import { HttpRefusal } from './http-refusal.js';
 
 /** The most bytes that the header of a request with one entry needs, besides the name of the topic. */
 const SINGLE_HEADER_BYTES = 2_048;
@@ -42,7 +42,7 @@ export class CopyHandler {
     private readonly onError: (error: unknown) => void,
   ) {}
 
-  /** Returns the JSON response; undefined if the long poll for one layout has timed out. Rejects with a `Refusal`. */
+  /** Returns the JSON response; undefined if the long poll for one layout has timed out. Rejects with a `HttpRefusal`. */
   async answer(from: string, request: CopyRequest, signal: AbortSignal): Promise<object | undefined> {
     if (request.type === 'watch') return this.watch(request.topics, request.waitMs, signal);
     if (request.type === 'questions') {
@@ -63,7 +63,7 @@ export class CopyHandler {
       throw new Error('the store has yielded no layout');
     };
     return this.withStore(topic, signal, (store) => orAborted(answer(store), signal)).catch(
-      ({ code, message }: Refusal) => ({ error: { code, message } }),
+      ({ code, message }: HttpRefusal) => ({ error: { code, message } }),
     );
   }
 
@@ -142,12 +142,12 @@ export class CopyHandler {
         throw unknownTopic(topic);
       if (error !== signal.reason) this.onError(error);
       const [reason = ''] = messageOf(error).slice(0, MAX_REASON_LENGTH).split('\n');
-      throw new Refusal('internal', `the store of topic ${show(topic)} has failed here: ${reason}`);
+      throw new HttpRefusal('internal', `the store of topic ${show(topic)} has failed here: ${reason}`);
     }
   }
 }
 
-const unknownTopic = (topic: string) => new Refusal('unknownTopic', `there is no topic ${show(topic)} here`);
+const unknownTopic = (topic: string) => new HttpRefusal('unknownTopic', `there is no topic ${show(topic)} here`);
 
 /** The long poll of a sender that watches one topic. */
 async function newLayout(

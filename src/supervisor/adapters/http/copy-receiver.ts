@@ -2,7 +2,7 @@
 
 import { DedupWindow, formatFloors, producerKey } from '../../../modules/dedup-keys/internal.js';
 import { formatSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
-import { isRecreated, RECREATED, SEALED, storeNew, Turns, watermarkIn } from '../../copies/index.js';
+import { isRecreated, KeyTurns, RECREATED, SEALED, storeNew, watermarkIn } from '../../copies/index.js';
 import type { CopySegment, CopyStore } from '../../ports/index.js';
 import type { CopyCall } from './copy-messages.js';
 
@@ -20,7 +20,7 @@ export class CopyReceiver {
   /** The id and last request time of each open producer, keyed by topic, segment and producer name. */
   private readonly producers = new Map<string, { readonly id: string; readonly calledAt: number }>();
   /** Requests for the same segment run one at a time. */
-  private readonly running = new Turns<string>();
+  private readonly running = new KeyTurns<string>();
 
   /** Handles a replicator's request and returns the JSON response. */
   answer(from: string, topic: string, store: CopyStore, call: LaneCall, signal: AbortSignal): Promise<object> {

@@ -3,7 +3,7 @@
  * of another.
  */
 import { show } from '../../../modules/errors.js';
-import { Refusal } from './refusal.js';
+import { HttpRefusal } from './http-refusal.js';
 
 const HEADER = 'isthmus-to';
 
@@ -15,11 +15,11 @@ export function destinationHeader(cluster: string): Readonly<Record<string, stri
   return { [HEADER]: encode(cluster) };
 }
 
-/** Throws a `Refusal` if the request is meant for another cluster. */
+/** Throws a `HttpRefusal` if the request is meant for another cluster. */
 export function checkDestination(headers: Headers, cluster: string): void {
   const value = headers.get(HEADER);
   if (value === null || value === encode(cluster)) return;
   const wanted = show(decode(value));
   const found = `the request is for cluster ${wanted}, but cluster ${show(cluster)} answers at this address`;
-  throw new Refusal('forbidden', `${found}: correct the URL or the name`);
+  throw new HttpRefusal('forbidden', `${found}: correct the URL or the name`);
 }

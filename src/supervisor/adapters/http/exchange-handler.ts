@@ -19,8 +19,8 @@ import { consumedBody, parseJson, readLimited } from './body.js';
 import { CopyHandler } from './copy-handler.js';
 import { COPY_CONTENT_TYPE, readCopyCall } from './copy-messages.js';
 import { checkDestination } from './destination.js';
+import { HttpRefusal, refusing } from './http-refusal.js';
 import { CALL_ERRORS, CONTENT_TYPE } from './messages.js';
-import { Refusal, refusing } from './refusal.js';
 
 /** The options of `createHttpExchangeHandler`. */
 export interface HttpExchangeHandlerOptions {
@@ -99,18 +99,18 @@ export function createHttpExchangeHandler(
   async function readBody(request: Request, maxBytes: number, option: string): Promise<Uint8Array> {
     const reading = request.bodyUsed ? Promise.reject(consumedBody()) : readLimited(request, maxBytes);
     const bytes = await reading.catch((error: unknown) => {
-      if (!(error instanceof IsthmusError)) throw new Refusal('invalidRequest', 'the body was cut off');
+      if (!(error instanceof IsthmusError)) throw new HttpRefusal('invalidRequest', 'the body was cut off');
       report(error);
-      throw new Refusal('internal', error.message);
+      throw new HttpRefusal('internal', error.message);
     });
     if (bytes === undefined)
-      throw new Refusal('tooLarge', `a call has at most ${maxBytes} bytes (\`${option}\` of this handler)`);
+      throw new HttpRefusal('tooLarge', `a call has at most ${maxBytes} bytes (\`${option}\` of this handler)`);
     return bytes;
   }
 
   async function answerCopy(from: string, request: Request): Promise<Response> {
     if (copyHandler === undefined)
-      throw new Refusal('unsupportedMediaType', 'this cluster takes no entries: set `copies`');
+      throw new HttpRefusal('unsupportedMediaType', 'this cluster takes no entries: set `copies`');
     const body = await readBody(request, maxCopyBytes, 'maxCopyBytes');
     const result = await copyHandler.answer(
       from,
@@ -147,7 +147,7 @@ export function createHttpExchangeHandler(
     try {
       return await answer(request);
     } catch (error) {
-      const refusal = error instanceof Refusal ? error : new Refusal('internal', 'the call failed here');
+      const refusal = error instanceof HttpRefusal ? error : new HttpRefusal('internal', 'the call failed here');
       if (refusal !== error) report(error);
       const { code, message, headers } = refusal;
       return jsonResponse(CALL_ERRORS[code], { cluster, error: { code, message } }, headers);
@@ -157,12 +157,12 @@ export function createHttpExchangeHandler(
 
 /** Checks the method and the token before the body is read, and returns the name of the calling cluster. */
 function admit({ method, headers }: Request, identify: (authorization: string | null) => string | undefined): string {
-  if (method !== 'POST') throw new Refusal('methodNotAllowed', 'the exchange is a POST', { allow: 'POST' });
+  if (method !== 'POST') throw new HttpRefusal('methodNotAllowed', 'the exchange is a POST', { allow: 'POST' });
   const authorization = headers.get('authorization');
   const from = identify(authorization);
   if (from === undefined) {
     const fault = authorization === null ? '' : ', error="invalid_token"';
-    throw new Refusal('unauthorized', 'a bearer token of a peer is needed', {
+    throw new HttpRefusal('unauthorized', 'a bearer token of a peer is needed', {
       'www-authenticate': `Bearer realm="isthmus"${fault}`,
     });
   }
@@ -173,10 +173,10 @@ function checkContent({ headers }: Request): void {
   const [type = '', ...parameters] = (headers.get('content-type') ?? '').toLowerCase().split(';').map(trimmed);
   const isUtf8 = parameters.every((p) => !p.startsWith('charset=') || /^charset="?utf-8"?$/.test(p));
   if (type !== CONTENT_TYPE || !isUtf8) {
-    throw new Refusal('unsupportedMediaType', `the exchange is ${CONTENT_TYPE} in UTF-8`);
+    throw new HttpRefusal('unsupportedMediaType', `the exchange is ${CONTENT_TYPE} in UTF-8`);
   }
   if ((headers.get('content-encoding') ?? 'identity') !== 'identity') {
-    throw new Refusal('unsupportedMediaType', 'the exchange takes no content encoding');
+    throw new HttpRefusal('unsupportedMediaType', 'the exchange takes no content encoding');
   }
 }
 
@@ -185,12 +185,13 @@ const trimmed = (text: string): string => text.trim();
 /** Parses a layout exchange request. Refuses it if it has no topics or too many, or if the caller impersonates a cluster. */
 function readCall(bytes: Uint8Array, from: string, maxTopics: number): (ExchangeRequest | RefusedTopic)[] {
   const call = refusing(() => parseJson(bytes));
-  if (!isRecord(call)) throw new Refusal('invalidRequest', `body is ${show(call)}: a call is an object with requests`);
+  if (!isRecord(call))
+    throw new HttpRefusal('invalidRequest', `body is ${show(call)}: a call is an object with requests`);
   const { cluster = from, requests } = call;
   if (cluster !== from)
-    throw new Refusal('forbidden', `cluster is ${show(cluster)}: the credential belongs to another cluster`);
+    throw new HttpRefusal('forbidden', `cluster is ${show(cluster)}: the credential belongs to another cluster`);
   if (Array.isArray(requests) && (requests.length === 0 || requests.length > maxTopics)) {
-    throw new Refusal(
+    throw new HttpRefusal(
       'invalidRequest',
       `requests has ${requests.length} members: a call is about 1..${maxTopics} topics`,
     );
@@ -198,7 +199,7 @@ function readCall(bytes: Uint8Array, from: string, maxTopics: number): (Exchange
   const topics = refusing(() => readExchangeRequests(requests));
   const foreign = topics.find((topic) => 'state' in topic && topic.state.cluster !== from);
   if (foreign !== undefined) {
-    throw new Refusal(
+    throw new HttpRefusal(
       'forbidden',
       `the state of ${show(foreign.topic)} belongs to a cluster other than that of the credential`,
     );

@@ -9,7 +9,7 @@ import { firstSends, queuedProducer, sizeOf, withoutReadBack } from '../../copie
 import { position } from '../../core/forms/index.js';
 import type { OpenResult, RemoteTopic, Send, SendResult, WatermarkResult } from '../../ports/index.js';
 import { type CopyLane, type EntryLimit, formatStoreCall } from './copy-messages.js';
-import { CallError, Link } from './link.js';
+import { CallError, HttpLink } from './http-link.js';
 import { describe, type HttpPeer } from './peer-channel.js';
 import { SharedCalls } from './shared-calls.js';
 
@@ -50,7 +50,7 @@ const OWN_LIMIT = '`maxEntryBytes` of createHttpCluster or createHttpRemoteTopic
  * ```
  */
 export function createHttpRemoteTopic(options: HttpRemoteTopicOptions): RemoteTopic {
-  return remoteTopicOn(new SharedCalls(new Link(options)), options);
+  return remoteTopicOn(new SharedCalls(new HttpLink(options)), options);
 }
 
 export function remoteTopicOn(shared: SharedCalls, options: Omit<HttpRemoteTopicOptions, 'peer'>): RemoteTopic {

@@ -11,8 +11,8 @@ import {
   MAX_QUESTIONS,
   type Question,
 } from './copy-messages.js';
-import { LayoutWatch } from './layout-watch.js';
-import { CallError, type Link } from './link.js';
+import { CallError, type HttpLink } from './http-link.js';
+import { LayoutPoll } from './layout-poll.js';
 import { CALL_ERRORS } from './messages.js';
 
 /** After a receiver or a proxy has refused a shared request, for example for its size, topics ask alone for this long. */
@@ -31,13 +31,13 @@ interface Asked {
 }
 
 export class SharedCalls {
-  private readonly watch: LayoutWatch;
+  private readonly watch: LayoutPoll;
   private readonly asked: Asked[] = [];
   private requests = 0;
   private aloneUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(readonly link: Link) {
-    this.watch = new LayoutWatch(link);
+  constructor(readonly link: HttpLink) {
+    this.watch = new LayoutPoll(link);
   }
 
   async watermark(topic: string, lane: CopyLane): Promise<unknown> {

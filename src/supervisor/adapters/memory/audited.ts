@@ -1,10 +1,10 @@
 /** A topic in memory as one side of a comparison. */
 import type { AuditedTopic, AuditStore } from '../../ports/index.js';
-import type { TopicStore } from './store.js';
+import type { MemoryTopicStore } from './store.js';
 
 const PAGE_ENTRIES = 100;
 
-export function memoryAudited(store: TopicStore): AuditedTopic {
+export function memoryAudited(store: MemoryTopicStore): AuditedTopic {
   return {
     cluster: store.cluster,
     layout: async () => store.layout,
@@ -20,7 +20,7 @@ export function memoryAudited(store: TopicStore): AuditedTopic {
   };
 }
 
-export function memoryAuditStore({ audits }: TopicStore, remoteCluster: string): AuditStore {
+export function memoryAuditStore({ audits }: MemoryTopicStore, remoteCluster: string): AuditStore {
   return {
     async load() {
       const text = audits.get(remoteCluster);

@@ -3,9 +3,9 @@
 import { getOrCreate } from '../../../platform/index.js';
 import { hasCopy, laterSession } from '../../core/replication/index.js';
 import type { CursorRecord, CursorStore } from '../../ports/index.js';
-import type { TopicStore } from './store.js';
+import type { MemoryTopicStore } from './store.js';
 
-export function memoryCursors(store: TopicStore, remoteCluster: string): CursorStore {
+export function memoryCursors(store: MemoryTopicStore, remoteCluster: string): CursorStore {
   const records = getOrCreate(store.cursors, remoteCluster, () => new Map());
   const isOnRemote = remoteCluster === store.cluster;
   /** By segment: the number of restores before its last write. */

@@ -1,9 +1,12 @@
 import { checkInteger } from '../../../modules/errors.js';
 import type { AtomicSegmentHost, LayoutStore } from '../../ports/index.js';
-import type { TopicStore } from './store.js';
+import type { MemoryTopicStore } from './store.js';
 
 /** Gives a controller read and write access to the layout of an in-memory topic. */
-export function layoutHost(store: TopicStore): { readonly store: LayoutStore; readonly segments: AtomicSegmentHost } {
+export function layoutHost(store: MemoryTopicStore): {
+  readonly store: LayoutStore;
+  readonly segments: AtomicSegmentHost;
+} {
   return {
     store: {
       load: async () => store.layout,

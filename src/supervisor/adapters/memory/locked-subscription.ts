@@ -1,9 +1,9 @@
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
-import type { TopicStore } from './store.js';
+import type { MemoryTopicStore } from './store.js';
 
 /** Returns an exclusive consumer that locks the subscription from its first use until it is closed. */
-export function lockSubscription(store: TopicStore, name: string): LockedSubscription {
+export function lockSubscription(store: MemoryTopicStore, name: string): LockedSubscription {
   const lock = () => {
     store.checkHolder(name, locked);
     store.holders.set(name, locked);

@@ -5,7 +5,7 @@ import { watermarkIn } from '../../copies/index.js';
 import type { RemotePin, RemoteSupport, RemoteTopic, StoredEntry } from '../../ports/index.js';
 import { MemoryProducer } from './producer.js';
 import type { SegmentLog } from './segment-log.js';
-import type { TopicStore } from './store.js';
+import type { MemoryTopicStore } from './store.js';
 
 /** Which guarantees a `MemoryTopic` gives as the destination of replication. */
 export interface MemoryRemoteOptions {
@@ -19,7 +19,7 @@ export interface MemoryRemoteOptions {
 const READ_BACK_ENTRIES = 100;
 
 export function memoryRemote(
-  store: TopicStore,
+  store: MemoryTopicStore,
   sourceCluster: string,
   { dedup = 'window', failStop = true }: MemoryRemoteOptions,
 ): RemoteTopic {
@@ -84,7 +84,7 @@ async function* readBack(
 }
 
 /** Returns the pin, which retains entries for read-back. All replicators of one source cluster share it. */
-function pin(store: TopicStore, sourceCluster: string): RemotePin {
+function pin(store: MemoryTopicStore, sourceCluster: string): RemotePin {
   const name = `isthmus.${sourceCluster}`;
   store.subscribe(name, 'pin');
   return {

@@ -1,6 +1,6 @@
 import { firstEntries } from '../../core/replication/index.js';
 import type { EntrySource } from '../../ports/index.js';
-import type { TopicStore } from './store.js';
+import type { MemoryTopicStore } from './store.js';
 
 /** Returns the name of the subscription for replication to a remote cluster, following Pulsar's naming convention. */
 export function replicationSubscription(remoteCluster: string): string {
@@ -8,7 +8,7 @@ export function replicationSubscription(remoteCluster: string): string {
 }
 
 /** The topic as the source of replication to one remote. Creates the subscription, or continues an existing one. */
-export function memorySource(store: TopicStore, remoteCluster: string): EntrySource {
+export function memorySource(store: MemoryTopicStore, remoteCluster: string): EntrySource {
   const name = replicationSubscription(remoteCluster);
   store.subscribe(name, 'replication');
   return {

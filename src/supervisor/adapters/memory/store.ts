@@ -11,7 +11,7 @@ export type SubscriptionKind = 'local' | 'replication' | 'pin';
 
 let topics = 0;
 
-export class TopicStore {
+export class MemoryTopicStore {
   /** How often a backup was restored. */
   restores = 0;
   readonly identity = `memory ${++topics}`;

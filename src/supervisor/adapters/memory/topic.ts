@@ -24,7 +24,7 @@ import { layoutHost } from './layout-host.js';
 import { lockSubscription } from './locked-subscription.js';
 import { type MemoryRemoteOptions, memoryRemote } from './remote.js';
 import { memorySource, replicationSubscription } from './source.js';
-import { TopicStore } from './store.js';
+import { MemoryTopicStore } from './store.js';
 
 /** The cluster, the first layout and the size limit of a `MemoryTopic`. */
 export interface MemoryTopicOptions {
@@ -38,10 +38,10 @@ const DEFAULT_MAX_ENTRY_BYTES = 5 * 1024 * 1024;
 
 /** One topic on one cluster. Applications store their messages in it; replicators read from it and write to it. */
 export class MemoryTopic {
-  private readonly store: TopicStore;
+  private readonly store: MemoryTopicStore;
 
   constructor({ cluster, layout, maxEntryBytes = DEFAULT_MAX_ENTRY_BYTES }: MemoryTopicOptions) {
-    this.store = new TopicStore(cluster, layout, maxEntryBytes);
+    this.store = new MemoryTopicStore(cluster, layout, maxEntryBytes);
   }
 
   get cluster(): string {

@@ -5,7 +5,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Client } from 'pg';
-import { Backoff, Notifier, orAborted, RETRY, systemClock, Tasks } from '../../../platform/index.js';
+import { BackgroundTasks, Backoff, Notifier, orAborted, RETRY, systemClock } from '../../../platform/index.js';
 
 /** The shortest time between two notifications of a process, in milliseconds. Changes in between are sent together. */
 const PAUSE_MS = 5;
@@ -16,7 +16,7 @@ export class Notifications {
   private readonly watchers: ((key: string) => void)[] = [];
   private readonly unsent = new Set<string>();
   private readonly happened = new Notifier();
-  private readonly tasks = new Tasks();
+  private readonly tasks = new BackgroundTasks();
   /** Resolves when the present connection leads to a former primary. */
   private outdated = Promise.withResolvers<void>();
 

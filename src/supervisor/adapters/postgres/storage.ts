@@ -4,10 +4,10 @@ import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
 import { callHost } from '../../../platform/index.js';
 import { type ClientPool, checkSchema, literalQuoter, loadDriver } from '../../../platform/postgres/index.js';
 import type { BrokerStorage, StorageChange } from '../../ports/index.js';
-import { Connections } from './connections.js';
 import { Notifications } from './notifications.js';
 import { hostPool, ownPool, type Session } from './pool.js';
-import { Statements } from './statements.js';
+import { SharedConnections } from './shared-connections.js';
+import { StorageStatements } from './storage-statements.js';
 
 /** The options of `openPostgresStorage`. */
 export interface PostgresStorageOptions {
@@ -80,8 +80,8 @@ export async function openPostgresStorage(
   const pg = await loadDriver();
   const pool =
     'pool' in server ? hostPool(pg, server.pool, timeoutMs) : ownPool(pg, { ...server, max, timeoutMs, onError });
-  const connections = new Connections(pool, max, timeoutMs);
-  const sql = new Statements(schema, timeoutMs, literalQuoter(pg));
+  const connections = new SharedConnections(pool, max, timeoutMs);
+  const sql = new StorageStatements(schema, timeoutMs, literalQuoter(pg));
   const listens = await connections
     .use(async (client) => {
       await createTables(client, sql);
@@ -137,7 +137,7 @@ function checkedServer({ url, password, pool }: Partial<PostgresStorageOptions &
   return { url, password };
 }
 
-async function createTables(client: Session, sql: Statements): Promise<void> {
+async function createTables(client: Session, sql: StorageStatements): Promise<void> {
   const [found] = (await client.query<{ schema: boolean; tables: boolean }>(sql.find)).rows;
   // Look first, because `IF NOT EXISTS` also needs the right to create.
   if (!found?.tables) await client.query(sql.create(!found?.schema));
@@ -155,7 +155,7 @@ type Outcome = { readonly change: StorageChange } | { readonly thrown: unknown }
 /** Returns undefined if a key is locked by another transaction, and this one must not wait. */
 async function update(
   client: Session,
-  sql: Statements,
+  sql: StorageStatements,
   keys: readonly string[],
   waits: boolean,
   decide: Parameters<BrokerStorage['update']>[1],

@@ -11,7 +11,7 @@ import { watchIdle } from './idle-watch.js';
 import { parentsFirst, putSegments } from './layouts.js';
 import { acquireLease, type Lease } from './lease.js';
 import { entryLimitOf } from './limits.js';
-import { Records, type Transaction, type Values } from './records.js';
+import { Records, type RecordValues, type Transaction } from './records.js';
 import { subscriptionCluster } from './switch.js';
 import { type BrokerTopic, brokerTopic } from './topic.js';
 import { TopicStore } from './topic-store.js';
@@ -107,7 +107,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
   const codecs = withChecksum(options.codecs ?? (await defaultCodecs()));
   const records = new Records(storage, clock, pollMs);
 
-  const brokerIn = (values: Values): BrokerRecord => {
+  const brokerIn = (values: RecordValues): BrokerRecord => {
     const record = values.get(BROKER) ?? { format: FORMAT, cluster, topics: [], generation: 0 };
     if (record.format > FORMAT)
       throw new NewerVersionError(`the storage has format ${record.format}: this isthmus reads ${FORMAT}`);

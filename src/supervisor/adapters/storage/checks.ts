@@ -3,7 +3,7 @@
 import { timeOfDay } from '../../../platform/index.js';
 import type { CursorRecord } from '../../core/replication/index.js';
 import { afterCheck } from './checked-copies.js';
-import type { Values } from './records.js';
+import type { RecordValues } from './records.js';
 import type { TopicStore } from './topic-store.js';
 
 export async function storeCheck(
@@ -18,7 +18,7 @@ export async function storeCheck(
   const beganAtMs = Math.floor(timeOfDay(records.clock) - agoMs);
 
   /** Returns undefined if the check changes nothing. */
-  const changed = (values: Values) => {
+  const changed = (values: RecordValues) => {
     const stored = values.get(key);
     if (stored === undefined || values.text(keys.topic) === undefined) return undefined;
     const { segments } = topic.stateIn(values).layout;

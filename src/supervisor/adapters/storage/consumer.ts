@@ -11,7 +11,7 @@ import { Sequence } from '../../../platform/index.js';
 import type { ReadLimits, StoredEntry } from '../../ports/index.js';
 import { ConsumerProgress } from './consumer-progress.js';
 import type { SegmentRecord } from './format.js';
-import type { Values } from './records.js';
+import type { RecordValues } from './records.js';
 import { SegmentTable } from './segment-table.js';
 import { Subscription } from './subscription.js';
 import { whileReceiving } from './switch-consumers.js';
@@ -141,7 +141,7 @@ class TopicConsumer implements Consumer {
     return count;
   }
 
-  private followSwitch(values: Values): void {
+  private followSwitch(values: RecordValues): void {
     this.switched.follow(values, this.progress.generation, (segmentId, next) => this.progress.skipTo(segmentId, next));
   }
 
@@ -154,7 +154,7 @@ class TopicConsumer implements Consumer {
       const state = topic.known ?? (await topic.state());
       const table = this.table?.state === state ? this.table : new SegmentTable(topic, state);
       this.table = table;
-      const pick = (values: Values) => {
+      const pick = (values: RecordValues) => {
         const now = topic.stateIn(values);
         topic.checkGeneration(now, progress.generation);
         if (now.text !== state.text) return 'changed';
@@ -182,7 +182,7 @@ class TopicConsumer implements Consumer {
   }
 
   /** Returns a segment that has changed since it was delivered to its end, and whose ancestors are all delivered to their end. */
-  private choose(table: SegmentTable, values: Values): Chosen | undefined {
+  private choose(table: SegmentTable, values: RecordValues): Chosen | undefined {
     const finished = new Set<number>();
     const ready: Chosen[] = [];
     for (const { segmentId, parentIds, record: segment } of table.in(values)) {

@@ -10,7 +10,7 @@ import { detached } from '../../../platform/index.js';
 import { formatCursor, hasOmissions, laterSession, parseCursor } from '../../core/replication/index.js';
 import type { CursorRecord, CursorStore, CursorWrite } from '../../ports/index.js';
 import type { StoredCursors, TopicKeys } from './format.js';
-import type { Transaction, Values } from './records.js';
+import type { RecordValues, Transaction } from './records.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 import { updateIf } from './trim.js';
 
@@ -59,7 +59,7 @@ export function cursorStore({ keys, records }: TopicStore, remote: string): Curs
 export async function movePrunedCursors(
   { keys, records }: TopicStore,
   { remotes, layout, text }: TopicState,
-  values: Values,
+  values: RecordValues,
 ): Promise<boolean> {
   const movable = (cursors: Cursors) =>
     [...cursors].filter(([id, record]) => id < layout.nextSegmentId && !layout.segments.has(id) && isPlain(record));

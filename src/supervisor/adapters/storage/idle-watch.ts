@@ -5,7 +5,7 @@ import type { WatchIdle } from '../../ports/index.js';
 import { backlogsOf } from './audit.js';
 import { checkDueAtMs } from './checked-copies.js';
 import type { SubscriptionRecord } from './format.js';
-import type { Values } from './records.js';
+import type { RecordValues } from './records.js';
 import type { TopicStore } from './topic-store.js';
 
 /** A topic whose check is overdue sleeps for this time, so that it cannot wake without a pause. In milliseconds. */
@@ -21,11 +21,12 @@ export async function watchIdle(
   const { layout } = topic.stateIn(found);
   const segments = layout.active.map(({ segmentId }) => topic.keys.segment(segmentId));
   const keys = [topic.keys.topic, ...segments];
-  const layoutIn = (values: Values) => JSON.stringify(values.get(topic.keys.topic)?.layout);
+  const layoutIn = (values: RecordValues) => JSON.stringify(values.get(topic.keys.topic)?.layout);
   // The mark is new after each write, so it also shows a storage that has gone back in time and has grown again.
-  const endsIn = (values: Values) => segments.map((key) => `${values.get(key)?.end} ${values.get(key)?.mark}`).join();
+  const endsIn = (values: RecordValues) =>
+    segments.map((key) => `${values.get(key)?.end} ${values.get(key)?.mark}`).join();
   const before = layoutIn(found) + endsIn(await records.read(keys));
-  const differs = (values: Values) => layoutIn(values) + endsIn(values) !== before;
+  const differs = (values: RecordValues) => layoutIn(values) + endsIn(values) !== before;
   const isUnchanged = async () => {
     const subscriptions = destinations.map(({ name }) => topic.keys.subscription('remotes', name));
     const values = await records.read([...keys, ...subscriptions]);

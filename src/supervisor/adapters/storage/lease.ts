@@ -5,7 +5,7 @@
 import { sleepOrAbort, Timer, timeOfDay } from '../../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
 import { type LeaseRecord, leaseKey } from './format.js';
-import { type Records, Values } from './records.js';
+import { type Records, RecordValues } from './records.js';
 
 /** An exclusive right of one process among those that share a storage. It ends if the process does not renew it in time. */
 export interface Lease {
@@ -38,7 +38,7 @@ export async function acquireLease(
   for (;;) {
     signal.throwIfAborted();
     // Do not share a query with other reads, which may wait for a connection.
-    const values = new Values([key], await records.storage.get([key]));
+    const values = new RecordValues([key], await records.storage.get([key]));
     const [text, nowMs] = [values.text(key), clock.now()];
     if (text !== seen.text) seen = { text, atMs: nowMs };
     const { term, validMs: heldMs } = values.get(key) ?? { term: 0, validMs: 0 };

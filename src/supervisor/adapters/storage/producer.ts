@@ -12,11 +12,11 @@ import {
 import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
 import { getOrCreate, within } from '../../../platform/index.js';
 import { writeEntries } from '../../core/routing/index.js';
+import { updateWithReceipt } from './broker-receipts.js';
 import { Fingerprints, fingerprintKeys, fingerprintOf, type Reuse } from './fingerprints.js';
 import { checkName } from './format.js';
 import { onlyTooLarge, STAMP_BYTES } from './limits.js';
 import { checkMessages } from './message-check.js';
-import { updateWithReceipt } from './receipts.js';
 import type { Transaction } from './records.js';
 import { clearOutdatedSequences, hasOutdatedSequences, Sequences } from './sequences.js';
 import type { TopicState, TopicStore } from './topic-store.js';

@@ -8,7 +8,7 @@ import { neededFrom } from './checked-copies.js';
 import { cursorsOf, movePrunedCursors } from './cursors.js';
 import { awaitsCheck } from './cut-messages.js';
 import { parentsFirst, replaceLayout } from './layouts.js';
-import type { Values } from './records.js';
+import type { RecordValues } from './records.js';
 import { subscriptionKeys } from './subscription.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 import { type Trim, trimLogs, updateIf } from './trim.js';
@@ -55,7 +55,7 @@ type Outcome = 'kept' | 'deleted' | 'changed';
 function trimsOf(
   topic: TopicStore,
   state: TopicState,
-  values: Values,
+  values: RecordValues,
   segmentIds: readonly number[],
 ): Map<number, Trim> {
   const { keys, settings } = topic;
@@ -85,7 +85,7 @@ function trimsOf(
 async function pruneOne(
   topic: TopicStore,
   state: TopicState,
-  values: Values,
+  values: RecordValues,
   segmentId: number,
   trim: Trim | undefined,
 ): Promise<Outcome> {
@@ -110,7 +110,7 @@ async function pruneOne(
 }
 
 /** Removes the positions of deleted segments from the subscriptions. Returns false if the topic has changed. */
-async function forgetPruned(topic: TopicStore, state: TopicState, values: Values): Promise<boolean> {
+async function forgetPruned(topic: TopicStore, state: TopicState, values: RecordValues): Promise<boolean> {
   const isKept = ([segmentId]: readonly [string, number]) => state.layout.segments.has(Number(segmentId));
   for (const key of subscriptionKeys(topic, state)) {
     if (Object.entries(values.get(key)?.next ?? {}).every(isKept)) continue;

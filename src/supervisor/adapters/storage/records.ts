@@ -4,14 +4,14 @@ import type { BrokerStorage, Clock, StorageChange } from '../../ports/index.js';
 import { CHANGES, isLeaseKey, type Key } from './format.js';
 import { checkChange, checkKeys, type Limits, limitsOf } from './limits.js';
 import { checkCount, SharedReads } from './shared-reads.js';
-import { Turns } from './turns.js';
+import { TransactionTurns } from './transaction-turns.js';
 import { Wakeups } from './wakeups.js';
 
 const NO_CHANGE: StorageChange = { puts: [], deletes: [], appends: [], trims: [] };
 const BUSY = { updates: 16, updateMs: 100 };
 
 /** The values of some records. */
-export class Values {
+export class RecordValues {
   protected readonly texts: Map<string, string | undefined>;
 
   constructor(keys: readonly string[], values: readonly (string | undefined)[]) {
@@ -35,7 +35,7 @@ export class Values {
 }
 
 /** The locked records of a transaction. It collects writes, and reads see them. */
-export class Transaction extends Values {
+export class Transaction extends RecordValues {
   private readonly changed = new Set<string>();
   private readonly appends: StorageChange['appends'][number][] = [];
   private readonly trims: StorageChange['trims'][number][] = [];
@@ -75,7 +75,7 @@ export class Records {
   private updates = 0;
   private lastUpdateMs = 0;
   private readonly reads: SharedReads;
-  private readonly turns: Turns;
+  private readonly turns: TransactionTurns;
   private readonly wakeups: Wakeups;
   private announcedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -86,7 +86,7 @@ export class Records {
   ) {
     this.limits = limitsOf(storage);
     this.reads = new SharedReads(storage, this.limits.keysPerRead);
-    this.turns = new Turns(clock, storage.isOptimistic === true);
+    this.turns = new TransactionTurns(clock, storage.isOptimistic === true);
     this.wakeups = new Wakeups(this.reads, clock, pollMs);
     storage.watch?.((key) => this.wakeups.wake(key));
   }
@@ -97,8 +97,8 @@ export class Records {
   }
 
   /** Reads records without locks. Two of them may be from different moments. */
-  async read(keys: readonly string[]): Promise<Values> {
-    return new Values(keys, await this.reads.get(keys));
+  async read(keys: readonly string[]): Promise<RecordValues> {
+    return new RecordValues(keys, await this.reads.get(keys));
   }
 
   async get<Value>(key: Key<Value>): Promise<Value | undefined> {
@@ -160,7 +160,7 @@ export class Records {
   /** Reads the records again after each change, until `pick` returns a result. Rejects when the signal aborts. */
   async until<Result>(
     keys: readonly string[],
-    pick: (values: Values) => Result | undefined,
+    pick: (values: RecordValues) => Result | undefined,
     signal: AbortSignal,
   ): Promise<Result> {
     for (;;) {
@@ -169,7 +169,7 @@ export class Records {
       const waiter = this.wakeups.register(keys);
       try {
         const texts = await this.reads.get(keys);
-        const result = pick(new Values(keys, texts));
+        const result = pick(new RecordValues(keys, texts));
         if (result !== undefined) return result;
         await waiter.changed(texts, signal);
       } finally {

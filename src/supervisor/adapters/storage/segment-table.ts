@@ -1,7 +1,7 @@
 /** The segments of one layout, for a consumer that looks at all their records again and again. It parses only changed records. */
 import type { Key, SegmentRecord } from './format.js';
 import { parentsFirst } from './layouts.js';
-import type { Values } from './records.js';
+import type { RecordValues } from './records.js';
 import type { TopicState, TopicStore } from './topic-store.js';
 
 interface Row {
@@ -27,7 +27,7 @@ export class SegmentTable {
   }
 
   /** Returns the segments with their records in `values`, parents first. */
-  in(values: Values): readonly Readonly<Row>[] {
+  in(values: RecordValues): readonly Readonly<Row>[] {
     for (const row of this.rows) {
       const text = values.text(row.key);
       if (text === row.text) continue;

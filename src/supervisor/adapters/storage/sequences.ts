@@ -7,7 +7,7 @@
  */
 import { clearFingerprints } from './fingerprints.js';
 import type { LastSequences, TopicKeys } from './format.js';
-import type { Records, Transaction, Values } from './records.js';
+import type { Records, RecordValues, Transaction } from './records.js';
 
 /** The shared record takes further names while it is below one of these sizes. */
 const SHARED = { names: 32, characters: 4_096 };
@@ -25,7 +25,7 @@ export class Sequences {
   }
 
   /** Returns 0 if the producer has stored no numbered send. `generation` is undefined if the topic does not exist. */
-  last(values: Values, generation: number | undefined): number {
+  last(values: RecordValues, generation: number | undefined): number {
     const { topic, producer } = this;
     const own = hasOutdatedSequences(values, topic, generation) ? undefined : values.get(topic.sequence(producer));
     return new Map(values.get(topic.sequences)).get(producer) ?? own ?? 0;
@@ -54,7 +54,7 @@ export class Sequences {
 }
 
 /** True if the records of single producers belong to a deleted topic. */
-export function hasOutdatedSequences(values: Values, topic: TopicKeys, generation: number | undefined): boolean {
+export function hasOutdatedSequences(values: RecordValues, topic: TopicKeys, generation: number | undefined): boolean {
   const log = values.get(topic.producers);
   if (log === undefined) return false;
   if (generation === undefined) return true;
@@ -95,7 +95,7 @@ async function readNames(
 /** Deletes the records of single producers, and the log that names them, if they belong to a deleted topic. */
 export async function clearOutdatedSequences(records: Records, topic: TopicKeys): Promise<void> {
   const keys = [topic.topic, topic.sequences, topic.producers];
-  const isOutdated = (values: Values) => hasOutdatedSequences(values, topic, values.get(topic.topic)?.generation);
+  const isOutdated = (values: RecordValues) => hasOutdatedSequences(values, topic, values.get(topic.topic)?.generation);
   // Each name needs two writes: its record, and its entry of the log.
   const maxEntries = Math.min(MOST_NAMES_PER_STEP, records.limits.write.maxEntries >> 1);
   for (;;) {

@@ -2,7 +2,7 @@
 import { entryChecksum } from '../../core/replication/index.js';
 import type { EntrySource } from '../../ports/index.js';
 import { storeCheck } from './checks.js';
-import type { Values } from './records.js';
+import type { RecordValues } from './records.js';
 import { sealedEnds } from './sealed-ends.js';
 import { Subscription } from './subscription.js';
 import { indexAfter, indexIn, positionBefore, positionOf, type TopicState, type TopicStore } from './topic-store.js';
@@ -60,7 +60,7 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
       const ids = [...state.layout.segments.keys()];
       const sealed = await sealedEnds(topic, state);
       const polled = ids.filter((id) => !sealed.has(id)).map((id) => keys.segment(id));
-      const hasChanged = (values: Values) => {
+      const hasChanged = (values: RecordValues) => {
         const next = values.get(subscription.key)?.next ?? {};
         const endOf = (id: number) => sealed.get(id) ?? values.get(keys.segment(id))?.end ?? 0;
         return values.text(keys.topic) !== state.text || ids.some((id) => endOf(id) !== (next[id] ?? 0)) || undefined;
@@ -70,7 +70,7 @@ export function entrySource(topic: TopicStore, remote: string): EntrySource {
     waitsAfter: async (segmentId, position) => (await progress(segmentId)).end <= indexIn(segmentId, position),
     read: async (segmentId, after, { signal, reportsGaps = false, ...limits }) => {
       const [expected, next] = [await generation(), indexIn(segmentId, after)];
-      const ready = (values: Values) => {
+      const ready = (values: RecordValues) => {
         const segment = topic.segmentIn(values, segmentId, expected);
         if (segment.end < next)
           throw topic.error(`was restored: its segment ${segmentId} ends before entry ${next - 1}`);

@@ -8,7 +8,7 @@ import { detached, getOrCreate } from '../../../platform/index.js';
 import type { LockedSubscription } from '../../ports/index.js';
 import { pagesOf } from './audit.js';
 import type { SegmentRecord } from './format.js';
-import type { Values } from './records.js';
+import type { RecordValues } from './records.js';
 import { unfinishedSegments } from './sealed-ends.js';
 import { receivers } from './switch-consumers.js';
 import { aheadKeyOf, SubscriptionProgress } from './switch-progress.js';
@@ -79,7 +79,7 @@ export function lockSubscription(topic: TopicStore, name: string): LockedSubscri
     isHeld = true;
     locked.add(key);
   };
-  const check = (values: Values) => {
+  const check = (values: RecordValues) => {
     const stored = values.get(key);
     if (stored === undefined) throw refusal('does not exist');
     held ??= { ...stored };

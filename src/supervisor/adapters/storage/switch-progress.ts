@@ -7,7 +7,7 @@ import { countMessages, type Message } from '../../../modules/entry/index.js';
 import { isUnacknowledged, SegmentProgress } from '../../core/subscriptions/index.js';
 import type { StoredEntry } from '../../ports/index.js';
 import { aheadKey, type Key, type SubscriptionRecord } from './format.js';
-import type { Records, Values } from './records.js';
+import type { Records, RecordValues } from './records.js';
 
 /** A run of wholly acknowledged entries, or one batch with the hexadecimal bitmap of its unacknowledged messages. */
 type Acknowledged = readonly [first: number, count: number] | readonly [index: number, words: readonly string[]];
@@ -28,7 +28,7 @@ export class SubscriptionProgress {
 
   constructor(
     private readonly key: Key<SubscriptionRecord>,
-    private readonly values: Values,
+    private readonly values: RecordValues,
   ) {}
 
   static async load(records: Records, key: Key<SubscriptionRecord>): Promise<SubscriptionProgress> {
@@ -111,7 +111,7 @@ export class SwitchedMessages {
   }
 
   /** If the record has changed, calls `skipTo` with the first entry of each segment that the switch has not acknowledged. */
-  follow(values: Values, generation: number, skipTo: (segmentId: number, next: number) => void): void {
+  follow(values: RecordValues, generation: number, skipTo: (segmentId: number, next: number) => void): void {
     if (values.text(this.key) === this.text) return;
     const record = values.get(this.key);
     // An earlier release leaves this record when it deletes the topic.

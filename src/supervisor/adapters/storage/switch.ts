@@ -12,7 +12,7 @@ import { pagesOf } from './audit.js';
 import { remoteTopic } from './audit-remote.js';
 import { cursorStore } from './cursors.js';
 import type { Key } from './format.js';
-import type { Values } from './records.js';
+import type { RecordValues } from './records.js';
 import { countConsumers } from './switch-consumers.js';
 import { among, endsOf, lockSubscription, segmentsOf, unfinishedBy } from './switch-lock.js';
 import { SubscriptionProgress } from './switch-progress.js';
@@ -83,7 +83,7 @@ function readSegment(
   let next = from;
   const follow = async () => {
     for (let isSealed = false; !isSealed; moved.wake()) {
-      const ready = (values: Values) => {
+      const ready = (values: RecordValues) => {
         const segment = topic.segmentIn(values, segmentId, generation);
         return segment.sealed || segment.end > next ? segment : undefined;
       };

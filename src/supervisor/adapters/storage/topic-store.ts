@@ -8,7 +8,7 @@ import { systemRandom } from '../../../platform/index.js';
 import { firstEntries } from '../../core/replication/index.js';
 import type { ReadLimits, StoredEntry } from '../../ports/index.js';
 import { type Key, type SegmentRecord, TopicKeys, type TopicRecord } from './format.js';
-import type { Records, Transaction, Values } from './records.js';
+import type { Records, RecordValues, Transaction } from './records.js';
 
 export interface TopicSettings {
   readonly cluster: string;
@@ -37,7 +37,7 @@ export class TopicStore {
   }
 
   /** Throws `invalidOperation` if the topic does not exist. */
-  stateIn(values: Values): TopicState {
+  stateIn(values: RecordValues): TopicState {
     const text = values.text(this.keys.topic);
     if (this.known !== undefined && text === this.known.text) return this.known;
     const record = values.get(this.keys.topic);
@@ -52,7 +52,7 @@ export class TopicStore {
 
   /** Waits until the topic has another layout than in `before`. Rejects when the signal aborts. */
   nextState(before: TopicState | undefined, signal: AbortSignal): Promise<TopicState> {
-    const pick = (values: Values) => {
+    const pick = (values: RecordValues) => {
       const state = this.stateIn(values);
       return before !== undefined && hasSameLayout(state, before) ? undefined : state;
     };
@@ -95,7 +95,7 @@ export class TopicStore {
   }
 
   /** Throws `invalidOperation` if the segment does not exist, or belongs to another generation of the topic. */
-  segmentIn(values: Values, segmentId: number, generation: number): SegmentRecord {
+  segmentIn(values: RecordValues, segmentId: number, generation: number): SegmentRecord {
     const segment = values.get(this.keys.segment(segmentId));
     if (segment === undefined) throw this.error(`has no segment ${show(segmentId)}`);
     this.checkGeneration(segment, generation);

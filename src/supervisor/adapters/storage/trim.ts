@@ -6,7 +6,7 @@
  * other logs, and LMDB would sort those holes again for each commit.
  */
 import type { Key, LogRecord } from './format.js';
-import type { Records, Transaction, Values } from './records.js';
+import type { Records, RecordValues, Transaction } from './records.js';
 
 /** The first transaction deletes only so many entries, because each can have megabytes. */
 const FIRST_STEP = 16;
@@ -31,7 +31,7 @@ export interface Basis {
 /** Returns false as soon as the basis has changed. */
 export async function trimLogs(records: Records, basis: Basis, trims: readonly Trim[]): Promise<boolean> {
   const { clock, limits } = records;
-  const pace = new Pace(limits.trim);
+  const pace = new TrimPace(limits.trim);
   // Logs take turns if one transaction cannot have them all.
   const queue = trims.filter(({ start, before }) => start < before);
   while (queue.length > 0) {
@@ -66,7 +66,7 @@ function deleteShare(transaction: Transaction, trims: readonly Trim[], count: nu
 }
 
 /** Chooses the number of entries for the next transaction. */
-class Pace {
+class TrimPace {
   entries: number;
   /** The time that even the smallest transaction takes, as with a distant server or a slow disk. */
   private fixedMs = 0;
@@ -91,7 +91,7 @@ export function updateIf<Result>(
   work: (transaction: Transaction) => Result,
 ): Promise<Result | undefined> {
   const absent = basis.absent === undefined ? [] : [basis.absent];
-  const holds = (values: Values) =>
+  const holds = (values: RecordValues) =>
     values.text(basis.key) === basis.text && absent.every((key) => values.text(key) === undefined);
   return records.update([basis.key, ...absent, ...keys], (transaction) =>
     holds(transaction) ? work(transaction) : undefined,

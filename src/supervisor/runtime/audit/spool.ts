@@ -11,7 +11,7 @@ import { markOf } from '../../core/comparison/index.js';
 import type { AuditedTopic, StoredEntry } from '../../ports/index.js';
 import type { NamedDirection } from '../../ports/private/index.js';
 import type { ComparedPorts } from './compare.js';
-import { Progress } from './progress.js';
+import { ReadProgress } from './read-progress.js';
 import { TopicReader } from './reader.js';
 import type { VerifyOptions } from './verify.js';
 
@@ -56,7 +56,7 @@ export class Spool {
     if (ports.move !== undefined || (await ports.verifyStore?.load()) !== undefined) return ports;
     const { clock, signal, onStep } = options;
     const topics = [ports.source, ports.destination].filter(({ cluster }) => !this.clusters.has(cluster));
-    const progress = new Progress(topics, clock, options.onProgress);
+    const progress = new ReadProgress(topics, clock, options.onProgress);
     const pace = (page: readonly StoredEntry[]) => progress.add(page).then(() => options.pace?.(page));
     let [done, segments] = [0, 0];
     const fills = topics.map(async (topic) => {

@@ -28,8 +28,8 @@ import {
   timeOfDay,
 } from './compare.js';
 import { auditedSinceMs, type LoadAudited, sourceKeptSinceMs } from './period.js';
-import { Progress } from './progress.js';
 import { ProgressStore } from './progress-store.js';
+import { ReadProgress } from './read-progress.js';
 import { TopicReader } from './reader.js';
 import { recentStarts } from './recent.js';
 import { Repair } from './repair.js';
@@ -129,7 +129,7 @@ export async function verifyAfter(
 ): Promise<{ readonly result: VerifyResult; readonly bookmark: Bookmark }> {
   // The size of the recent messages is not known.
   const sized = given.sinceMs === undefined ? [ports.source, ports.destination] : [];
-  const progress = new Progress(sized, given.clock, given.onProgress, start?.readBytes);
+  const progress = new ReadProgress(sized, given.clock, given.onProgress, start?.readBytes);
   const pace = async (page: readonly StoredEntry[]) => {
     await progress.add(page);
     await given.pace?.(page);

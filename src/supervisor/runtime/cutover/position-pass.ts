@@ -16,7 +16,7 @@ import {
   SourceCursor,
   Unacknowledged,
 } from '../../core/subscriptions/index.js';
-import type { Progress } from '../audit/progress.js';
+import type { ReadProgress } from '../audit/read-progress.js';
 import { TopicReader } from '../audit/reader.js';
 import { SLICE_ENTRIES } from '../audit/verify.js';
 import type { PlannedTransfer } from '../subscriptions/index.js';
@@ -98,7 +98,7 @@ export class Pass {
   }
 
   /** Reads about `maxNew` entries that no pass has seen. Returns true if that were all. */
-  async read(maxNew: number, progress?: Progress): Promise<boolean> {
+  async read(maxNew: number, progress?: ReadProgress): Promise<boolean> {
     const { run, positions, partitionOf } = this;
     const { clock, signal, sliceEntries = SLICE_ENTRIES } = run.options;
     const reader = new TopicReader(run.ports.compared.destination, { clock, signal, pace: progress?.add });

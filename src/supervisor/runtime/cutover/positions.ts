@@ -11,7 +11,7 @@
 import { allEnded, ConcurrencyLimit } from '../../../platform/index.js';
 import type { MovedPosition, SourceCursor } from '../../core/subscriptions/index.js';
 import type { HeldSubscription } from '../../ports/private/index.js';
-import { Progress } from '../audit/progress.js';
+import { ReadProgress } from '../audit/read-progress.js';
 import { SLICE_ENTRIES } from '../audit/verify.js';
 import { applyPlan } from '../subscriptions/apply-plan.js';
 import type { PlannedTransfer } from '../subscriptions/index.js';
@@ -38,7 +38,7 @@ export async function preparePositions(run: CutoverRun, ports: MoveCursors, name
     if (count % 10 === 0) run.report(`creating the subscriptions on the destination: ${count} of ${names.length}`);
   });
   const report = (text: string) => run.report(`preparing the subscriptions: ${text}`);
-  const progress = new Progress([run.ports.compared.destination], clock, report, run.positions.readBytes);
+  const progress = new ReadProgress([run.ports.compared.destination], clock, report, run.positions.readBytes);
   for (let isDone = false; !isDone;) {
     const pass = await Pass.begin(run, ports, names, 'preparing');
     isDone = await pass.read(sliceEntries, progress);

@@ -29,8 +29,8 @@ import type { Source } from '../source.js';
 import type { PartReader } from './copy-free-parts.js';
 import { EarlySearches } from './early-searches.js';
 import type { FirstSearch } from './first-search.js';
+import { FreshCall } from './fresh-call.js';
 import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './search.js';
-import { SharedCall } from './shared-call.js';
 
 export interface SearchContext {
   readonly source: Source;
@@ -72,8 +72,8 @@ export class SegmentSearches {
   /** The remote segments in which a lane of this session has got a checkpoint. */
   private readonly reached = new Set<number>();
   /** A check can ask every sealed remote segment. With one check for each of their questions, the cost would grow with the square. */
-  private readonly sealedCheck = new SharedCall(() => this.owner.checker.checkBoth());
-  private readonly sourceEnd = new SharedCall(() => this.context.source.lastPosition(this.owner.identity.segmentId));
+  private readonly sealedCheck = new FreshCall(() => this.owner.checker.checkBoth());
+  private readonly sourceEnd = new FreshCall(() => this.context.source.lastPosition(this.owner.identity.segmentId));
 
   constructor(
     private readonly context: SearchContext,

@@ -8,12 +8,12 @@ import { isSameEntry } from '../../../modules/entry/index.js';
 import { IsthmusError, messageOf, show } from '../../../modules/errors.js';
 import { isLegacy, type Layout, type Segment } from '../../../modules/layout/index.js';
 import {
+  BackgroundTasks,
   orUndefined,
   RETRY,
   retry,
   systemClock,
   systemRandom,
-  Tasks,
   within,
   withSignals,
 } from '../../../platform/index.js';
@@ -91,7 +91,7 @@ export class TopicReplicator implements Run {
   private remoteLayout: RemoteTopicLayout | undefined;
   /** Undefined once they are compared with the cursors. A remote with dedup windows needs no report, because it is refilled. */
   private firstLayouts: FirstLayouts | undefined;
-  private readonly tasks: Tasks;
+  private readonly tasks: BackgroundTasks;
   private readonly clock: Clock;
   private readonly context: SegmentContext;
   private readonly pacing: Pacing;
@@ -121,7 +121,7 @@ export class TopicReplicator implements Run {
     const { remote, slowPath, rate, clock = systemClock } = ports;
     this.clock = clock;
     this.routing = options.move && new MoveRouting(options.move);
-    this.tasks = new Tasks();
+    this.tasks = new BackgroundTasks();
     this.firstLayouts = remote.supports.dedup === 'readBack' ? {} : undefined;
     this.pacing = new Pacing(clock, () => this.isIdle, ports.cursors.shared?.isActive);
     this.host = {

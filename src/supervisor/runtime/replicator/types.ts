@@ -23,7 +23,7 @@ import type {
 } from '../../ports/index.js';
 import type { DivisionThreads } from '../division/threads.js';
 import type { SegmentStatus } from '../segment/driver.js';
-import type { Link } from '../segment/link.js';
+import type { SharedLink } from '../segment/shared-link.js';
 import type { SharedLimit } from '../shared-limit.js';
 
 /** What a replicator needs from its host: the topic to read, the topic to write, and a store for its progress. */
@@ -42,7 +42,7 @@ export interface ReplicatorPorts {
   /** @internal */
   readonly memory?: MemoryBudget | undefined;
   /** @internal */
-  readonly link?: Link | undefined;
+  readonly link?: SharedLink | undefined;
   /** @internal */
   readonly laggingPolls?: PollQuota | undefined;
   /** The clock for timers and timestamps; default: the system clock. */

@@ -44,10 +44,10 @@ import type { SharedLimit } from '../shared-limit.js';
 import { type BacklogStatus, BacklogWatch, publishedAtMs } from './backlog.js';
 import type { ChunkTurns } from './chunk-turns.js';
 import { lastLostIn, wasCopied } from './copied-before-crash.js';
-import type { Link } from './link.js';
 import { type PermitContext, Permits } from './permits.js';
 import { SegmentProducers } from './producers.js';
 import { SegmentReads } from './reads.js';
+import type { SharedLink } from './shared-link.js';
 import { segmentStart } from './start.js';
 import { watchingSeals } from './undone-seals.js';
 
@@ -59,7 +59,7 @@ export interface SegmentContext
   readonly schemas: SchemaTranslator | undefined;
   readonly rate: SharedLimit | undefined;
   readonly memory: MemoryBudget | undefined;
-  readonly link: Link | undefined;
+  readonly link: SharedLink | undefined;
   readonly counters: ReplicatorCounters;
   readonly chunkTurns: ChunkTurns;
   readonly random: Random;

@@ -5,7 +5,7 @@ import { messageOf } from '../../../modules/errors.js';
 import { after, orUndefined, RETRY, retry } from '../../../platform/index.js';
 import type { Clock, OpenResult, Random, RemoteProducer, RemoteTopic, Send, SendResult } from '../../ports/index.js';
 import { type ChunkTurns, TurnQueue, type TurnTaker } from './chunk-turns.js';
-import { type Link, LinkProducer } from './link.js';
+import { LinkProducer, type SharedLink } from './shared-link.js';
 
 /** After a stop or a pause, sends may wait this long for the link, in milliseconds. Giving them back costs a read-back. */
 const GRACE_MS = 2_000;
@@ -32,7 +32,7 @@ export class SegmentProducers {
     private readonly timing: { readonly clock: Clock; readonly random: Random },
     turns: ChunkTurns,
     private readonly onResult: (laneId: number, result: SendResult) => void,
-    private readonly sharing?: { readonly link: Link; readonly isUpToDate: () => boolean },
+    private readonly sharing?: { readonly link: SharedLink; readonly isUpToDate: () => boolean },
   ) {
     this.queue = new TurnQueue(turns, timing.clock);
   }

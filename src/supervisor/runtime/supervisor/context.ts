@@ -3,7 +3,7 @@ import type { PollQuota } from '../../core/poll-quota.js';
 import type { MemoryBudget } from '../../core/replication/index.js';
 import type { Clock, Random, SupervisedCluster } from '../../ports/index.js';
 import type { DivisionThreads } from '../division/threads.js';
-import type { Link } from '../segment/link.js';
+import type { SharedLink } from '../segment/shared-link.js';
 import type { SharedLimit } from '../shared-limit.js';
 import type { Admission } from './admission.js';
 import type { Place, SupervisorEvent, SupervisorOptions } from './types.js';
@@ -20,7 +20,7 @@ export interface Context {
   /** The rate limit of each destination cluster. */
   readonly rates: ReadonlyMap<string, SharedLimit>;
   /** The link to each destination cluster. */
-  readonly links: ReadonlyMap<string, Link>;
+  readonly links: ReadonlyMap<string, SharedLink>;
   readonly memory: MemoryBudget;
   /** Limits how often the topics that lag ask for their backlogs. */
   readonly laggingPolls: PollQuota;

@@ -20,7 +20,7 @@ import {
 import type { Context } from './context.js';
 import { Outages } from './outages.js';
 import { StandbyGauges } from './standby-gauges.js';
-import type { Topics } from './topics.js';
+import type { SupervisedTopics } from './supervised-topics.js';
 import type { SupervisedTopicStatus, SupervisorEvent, SupervisorStatus, TopicPage } from './types.js';
 import { UnattendedDirections } from './unattended.js';
 
@@ -53,7 +53,7 @@ export class HealthMonitor {
 
   constructor(
     private readonly context: Context,
-    private readonly topics: Topics,
+    private readonly topics: SupervisedTopics,
     private readonly givenFacts: () => SupervisorFacts,
     private readonly hostConditions: (() => Iterable<Condition>) | undefined,
   ) {

@@ -4,7 +4,7 @@
  */
 import { after, ConcurrencyLimit } from '../../../platform/index.js';
 import type { Clock } from '../../ports/index.js';
-import type { Link } from '../segment/link.js';
+import type { SharedLink } from '../segment/shared-link.js';
 
 const AT_ONCE = 32;
 /**
@@ -23,7 +23,7 @@ export class MoveStarts {
 
   constructor(
     private readonly clock: Clock,
-    private readonly link: Link | undefined,
+    private readonly link: SharedLink | undefined,
   ) {}
 
   /** Rejects if the signal aborts before the turn. */

@@ -18,7 +18,7 @@ import type { Context } from './context.js';
 import type { Leadership } from './leadership.js';
 import { MoveStarts } from './move-starts.js';
 import { MovedTopic } from './moved-topic.js';
-import { Step } from './obstacles.js';
+import { RepeatedStep } from './obstacles.js';
 import type { Obstacle } from './types.js';
 
 /** Brokers do not announce new classic topics to every client, so their lists are polled. */
@@ -33,7 +33,7 @@ export interface MovesOwner {
 /** The polled list of one namespace on one cluster. */
 interface Listing {
   readonly cluster: string;
-  readonly step: Step;
+  readonly step: RepeatedStep;
   readonly ending: AbortController;
   topics: ReadonlySet<string>;
 }
@@ -134,7 +134,7 @@ export class MovedTopics {
         const key = JSON.stringify([cluster.name, namespace]);
         wanted.add(key);
         if (this.listings.has(key)) continue;
-        const step = new Step(this.context, 'watchTopics', { cluster: cluster.name, namespace });
+        const step = new RepeatedStep(this.context, 'watchTopics', { cluster: cluster.name, namespace });
         const listing = { cluster: cluster.name, step, ending: new AbortController(), topics: new Set<string>() };
         this.listings.set(key, listing);
         void withSignals([listing.ending.signal, this.context.stopping], (signal) =>

@@ -15,7 +15,7 @@ export class Refused extends Error {
 }
 
 /** One step at one place, which is repeated until it succeeds. */
-export class Step {
+export class RepeatedStep {
   /** The faults of the latest attempt. */
   obstacles: readonly Obstacle[] = [];
 

@@ -17,7 +17,7 @@ import {
 import { acceptLosses } from '../replicator/reports.js';
 import type { Context } from './context.js';
 import { checkCluster } from './settings.js';
-import type { Topics } from './topics.js';
+import type { SupervisedTopics } from './supervised-topics.js';
 import type { DirectionChoice, Supervisor } from './types.js';
 
 /** How long a call waits to lead a cluster. It exceeds the usual time after which the lease of a killed process expires. */
@@ -49,7 +49,7 @@ export function notReplicated(topic: string, { from, to }: DirectionChoice): Ist
   return new IsthmusError('invalidArgument', `topic ${show(topic)}: this supervisor does not replicate it${way}`);
 }
 
-export function operatorOf(context: Context, topics: Topics, host: OperatorHost): Operator {
+export function operatorOf(context: Context, topics: SupervisedTopics, host: OperatorHost): Operator {
   const { clock, clusters, stopping } = context;
 
   const operate = async <T>(

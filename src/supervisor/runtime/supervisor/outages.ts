@@ -24,7 +24,7 @@ import {
 import { coverOf } from '../../core/selection/index.js';
 import type { FigureKeeper, FigureStore } from '../../ports/private/index.js';
 import type { Context } from './context.js';
-import type { Topics } from './topics.js';
+import type { SupervisedTopics } from './supervised-topics.js';
 import type { Obstacle, SupervisedTopicStatus } from './types.js';
 
 /** The pause between two comparisons with the stored figures. It grows with their number. */
@@ -43,7 +43,7 @@ export class Outages {
 
   constructor(
     private readonly context: Context,
-    private readonly topics: Pick<Topics, 'ready' | 'job' | 'sleeping' | 'table'>,
+    private readonly topics: Pick<SupervisedTopics, 'ready' | 'job' | 'sleeping' | 'table'>,
   ) {}
 
   readonly isSilent = (cluster: string): boolean => this.silent.has(cluster);

@@ -4,7 +4,7 @@ import { Notifier } from '../../../platform/index.js';
 import type { NamespacePolicies, Selection } from '../../core/selection/index.js';
 import type { PoliciesRead, SupervisedCluster } from '../../ports/index.js';
 import type { Context } from './context.js';
-import { Step } from './obstacles.js';
+import { RepeatedStep } from './obstacles.js';
 import type { Obstacle } from './types.js';
 
 export type Policies = ReadonlyMap<string, NamespacePolicies>;
@@ -12,7 +12,7 @@ export type Policies = ReadonlyMap<string, NamespacePolicies>;
 const POLL_MS = 60_000;
 
 export class PolicyReader {
-  private readonly step: Step;
+  private readonly step: RepeatedStep;
   private readonly refreshes = new Notifier();
   private isStale = false;
 
@@ -20,7 +20,7 @@ export class PolicyReader {
     private readonly context: Context,
     private readonly cluster: SupervisedCluster,
   ) {
-    this.step = new Step(context, 'readPolicies', { cluster: cluster.name });
+    this.step = new RepeatedStep(context, 'readPolicies', { cluster: cluster.name });
   }
 
   get obstacles(): readonly Obstacle[] {

@@ -4,7 +4,7 @@
  */
 import { ABORTED, Sequence } from '../../../platform/index.js';
 import { type Context, reportFailure } from './context.js';
-import { Step } from './obstacles.js';
+import { RepeatedStep } from './obstacles.js';
 import type { Obstacle, Place } from './types.js';
 
 export interface Instance {
@@ -26,7 +26,7 @@ export class Restarter<Running extends Instance> {
   /** Resolves when no instance runs that began before the latest `restart` or `stop`. Never rejects. */
   stopped: Promise<void> = Promise.resolve();
   private readonly steps = new Sequence();
-  private readonly starting: Step;
+  private readonly starting: RepeatedStep;
   /** Aborted by the next `restart` or `stop`. */
   private request = new AbortController();
 
@@ -34,7 +34,7 @@ export class Restarter<Running extends Instance> {
     private readonly context: Context,
     private readonly options: RestarterOptions<Running>,
   ) {
-    this.starting = new Step(context, options.step, options.place);
+    this.starting = new RepeatedStep(context, options.step, options.place);
   }
 
   /** Why the instance does not start. */

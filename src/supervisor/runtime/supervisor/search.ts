@@ -12,7 +12,7 @@ import {
 } from '../../core/selection/index.js';
 import type { SupervisedCluster, TopicListUpdate } from '../../ports/index.js';
 import type { Context } from './context.js';
-import { Step } from './obstacles.js';
+import { RepeatedStep } from './obstacles.js';
 import type { Obstacle } from './types.js';
 
 export interface SearchListener {
@@ -27,9 +27,9 @@ export interface SearchListener {
 export class TopicSearch {
   private readonly stopping = sharedAbortController();
   /** The watches, by namespace. */
-  private readonly watches = new Map<string, Step>();
+  private readonly watches = new Map<string, RepeatedStep>();
   /** The checks that have not passed yet, by topic. */
-  private readonly checks = new Map<string, Step>();
+  private readonly checks = new Map<string, RepeatedStep>();
   /** The topics of each namespace whose watch is open. */
   private readonly lists = new Map<string, Set<string>>();
 
@@ -73,7 +73,7 @@ export class TopicSearch {
 
   private async check(topic: string, selection: Selection): Promise<void> {
     const { cluster } = this;
-    const step = new Step(this.context, 'findTopic', { cluster: cluster.name, topic });
+    const step = new RepeatedStep(this.context, 'findTopic', { cluster: cluster.name, topic });
     this.checks.set(topic, step);
     const attempt = async () => (await cluster.checkTopic?.(topic, settingsFor(selection, topic))) ?? [];
     if (!(await step.repeat(attempt, this.stopping.signal))) return;
@@ -84,7 +84,7 @@ export class TopicSearch {
   private async watch(namespace: string): Promise<void> {
     const { cluster, context } = this;
     const { signal } = this.stopping;
-    const step = new Step(context, 'watchTopics', { cluster: cluster.name, namespace });
+    const step = new RepeatedStep(context, 'watchTopics', { cluster: cluster.name, namespace });
     this.watches.set(namespace, step);
     const backoff = new Backoff(context.clock, RETRY.step, context.random);
     const onUpdate = (update: TopicListUpdate) => {

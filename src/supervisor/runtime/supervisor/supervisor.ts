@@ -22,7 +22,7 @@ import { DEFAULT_MEMORY_BYTES, MemoryBudget } from '../../core/replication/index
 import { followsPolicies, type Selection } from '../../core/selection/index.js';
 import type { ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { DivisionThreads } from '../division/threads.js';
-import { Link } from '../segment/link.js';
+import { SharedLink } from '../segment/shared-link.js';
 import { SharedLimit } from '../shared-limit.js';
 import { admissionsOf } from './admission.js';
 import { type Context, reportFailure } from './context.js';
@@ -30,14 +30,14 @@ import { logSupervisorEvent } from './event-log.js';
 import { HealthMonitor, type SupervisorFacts } from './health.js';
 import { checkClassicSettings, type JobKind, jobKindOf } from './job.js';
 import { competeFor, type Leadership } from './leadership.js';
-import { Step } from './obstacles.js';
+import { RepeatedStep } from './obstacles.js';
 import { operatorOf } from './operate.js';
 import { type Policies, PolicyReader } from './policies.js';
 import { Pruner } from './pruner.js';
 import { collectExchanges } from './repeated-exchanges.js';
 import { checkCluster, checkSleep, clustersByName, selectionOf } from './settings.js';
 import { pruneSleeping } from './sleep/prune.js';
-import { Topics } from './topics.js';
+import { SupervisedTopics } from './supervised-topics.js';
 import type {
   DirectionChoice,
   Supervisor,
@@ -80,11 +80,11 @@ class RunningSupervisor implements Supervisor {
   private readonly clusters: ReadonlyMap<string, SupervisedCluster>;
   private readonly jobKind: JobKind;
   private readonly context: Context;
-  private readonly topics: Topics;
+  private readonly topics: SupervisedTopics;
   private readonly monitor: HealthMonitor;
   private readonly events = new EventStream<SupervisorEvent>(logSupervisorEvent);
   private readonly stopping = sharedAbortController();
-  private readonly preparations: Step[] = [];
+  private readonly preparations: RepeatedStep[] = [];
   private readonly policyReaders: PolicyReader[] = [];
   private readonly pruner: Pruner;
   private readonly leaderships = new Map<string, Leadership>();
@@ -120,7 +120,7 @@ class RunningSupervisor implements Supervisor {
       slowPath: this.slowPath,
       threads: usesThreads ? DivisionThreads.open((error) => process.emitWarning(messageOf(error))) : undefined,
       rates: this.rates,
-      links: new Map(clusters.map(({ name }) => [name, new Link(clock)])),
+      links: new Map(clusters.map(({ name }) => [name, new SharedLink(clock)])),
       memory,
       laggingPolls: new PollQuota(),
       admissions: admissionsOf(clusters, clock),
@@ -134,7 +134,12 @@ class RunningSupervisor implements Supervisor {
       },
     };
     this.pruner = new Pruner(this.context);
-    this.topics = new Topics(this.context, selection, (cluster) => this.leaderships.get(cluster), this.jobKind);
+    this.topics = new SupervisedTopics(
+      this.context,
+      selection,
+      (cluster) => this.leaderships.get(cluster),
+      this.jobKind,
+    );
     this.monitor = new HealthMonitor(this.context, this.topics, () => this.facts(), options.conditions);
     const { verify, acceptLosses, reset, end, check } = operatorOf(this.context, this.topics, {
       checkJob: this.jobKind.check,
@@ -159,7 +164,7 @@ class RunningSupervisor implements Supervisor {
   private async supervise(cluster: SupervisedCluster): Promise<void> {
     const { context, topics } = this;
     const place = { cluster: cluster.name };
-    const preparation = new Step(context, 'prepare', place);
+    const preparation = new RepeatedStep(context, 'prepare', place);
     this.preparations.push(preparation);
     // Yield once, so that a caller that iterates right after `start` misses no event.
     await Promise.resolve();

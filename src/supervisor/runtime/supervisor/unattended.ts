@@ -11,7 +11,7 @@ import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
 import { withCapabilities } from '../source.js';
 import type { Context } from './context.js';
 import type { Direction } from './direction.js';
-import type { Topics } from './topics.js';
+import type { SupervisedTopics } from './supervised-topics.js';
 import type { DirectionPlace } from './types.js';
 
 /** The pause after each round, and after each direction, so that thousands of topics do not overload the source. */
@@ -48,7 +48,7 @@ export class UnattendedDirections {
 
   constructor(
     private readonly context: Context,
-    private readonly topics: Topics,
+    private readonly topics: SupervisedTopics,
   ) {}
 
   /** Ends when the supervisor stops. Never rejects. */

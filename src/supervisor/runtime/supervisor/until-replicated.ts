@@ -11,14 +11,14 @@ import { withCapabilities } from '../source.js';
 import type { Context } from './context.js';
 import { notReplicated, selectedDirections } from './operate.js';
 import { checkCluster } from './settings.js';
-import type { Topics } from './topics.js';
+import type { SupervisedTopics } from './supervised-topics.js';
 import type { DirectionChoice, DirectionPlace } from './types.js';
 
 const POLL_MS = 10;
 
 export async function untilTopicReplicated(
   context: Context,
-  topics: Topics,
+  topics: SupervisedTopics,
   topic: string,
   { from, to, signal: given }: DirectionChoice,
 ): Promise<void> {
@@ -42,7 +42,7 @@ export async function untilTopicReplicated(
 /** Returns false if this process cannot read the source. That cluster then runs the direction itself. */
 async function untilDirectionReplicated(
   { clock }: Context,
-  topics: Topics,
+  topics: SupervisedTopics,
   { topic, from, to }: DirectionPlace,
   signal: AbortSignal,
 ): Promise<boolean> {

@@ -7,6 +7,7 @@ import type { LayoutHost } from '../../../supervisor/ports/index.js';
 import type { RegisterTest, StepSetup } from '../../index.js';
 import { layoutChanges } from '../../index.js';
 import {
+  CheckedReader,
   checkInheritedWindows,
   ENDS_EARLY,
   entryOf,
@@ -15,7 +16,6 @@ import {
   mergeUnequalParents,
   PLENTY,
   type Racing,
-  Reader,
   raceEachStep,
   storeIn,
   windowUpTo,
@@ -83,7 +83,10 @@ export function sealTests(setup: HostFactory, test: RegisterTest): void {
     const { host } = server;
     for (const _ of [1, 2, 3]) await PRODUCER.write(host, segmentId);
     await layoutChanges(layoutHostOf(host)).split(segmentId);
-    const entries = await new Reader(host.source('west'), eventually).toEnd(segmentId, { ...PLENTY, maxEntries: 1 });
+    const entries = await new CheckedReader(host.source('west'), eventually).toEnd(segmentId, {
+      ...PLENTY,
+      maxEntries: 1,
+    });
     checkEqual(entries.length, 3, `${ENDS_EARLY} (duty 1); the number of entries`);
   });
 

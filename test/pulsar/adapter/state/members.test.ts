@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LiveMember } from '../../../../src/pulsar/adapter/state/fold.js';
-import { Group } from '../../../../src/pulsar/adapter/state/members.js';
+import { ProcessGroup } from '../../../../src/pulsar/adapter/state/members.js';
 import { formatValue, parseHeartbeat, parseValue } from '../../../../src/pulsar/adapter/state/records.js';
 import { HandClock } from '../../../support/hand-clock.js';
 
@@ -33,7 +33,7 @@ function sharesOf(processes: readonly Process[]): number[] {
   );
   return processes.map(({ near }, i) => {
     const placement = near === undefined ? undefined : { from: 'a', to: 'b', nearCluster: near ?? undefined };
-    const group = new Group(KEY, `p${i}`, clock, () => undefined, placement);
+    const group = new ProcessGroup(KEY, `p${i}`, clock, () => undefined, placement);
     group.update(members, new Set());
     return group.share(SEGMENTS);
   });
@@ -71,7 +71,7 @@ describe('the shares of a direction from a to b', () => {
 
 it('a refusal counts after ten seconds without an interruption', () => {
   const clock = new HandClock();
-  const group = new Group(KEY, 'p', clock, () => undefined);
+  const group = new ProcessGroup(KEY, 'p', clock, () => undefined);
   const after = (isRefused: boolean, ms: number) => {
     group.noteRefusal(isRefused);
     clock.advance(ms);

@@ -3,11 +3,11 @@
 import { type ClassicTopicSettings, createSupervisor, type Supervisor } from '../../../../src/index.js';
 import { supervisedCluster } from '../../../../src/pulsar/adapter/cluster/index.js';
 import { parseCall } from '../../../../src/pulsar/cli/arguments.js';
-import { Cluster } from '../../../../src/pulsar/cli/cluster.js';
 import { resyncCommand } from '../../../../src/pulsar/cli/commands/resync/resync-command.js';
 import { Program } from '../../../../src/pulsar/cli/commands/run/program.js';
 import { switchCommand } from '../../../../src/pulsar/cli/commands/switch/switch-command.js';
 import { type Config, parseConfig } from '../../../../src/pulsar/cli/config/index.js';
+import { ConfiguredCluster } from '../../../../src/pulsar/cli/configured-cluster.js';
 import { CODECS } from '../../../world/actors/product.js';
 import type { Broker, BrokerSettings } from '../../../world/broker/broker.js';
 import { partitionNames } from '../../../world/broker/disk.js';
@@ -142,7 +142,7 @@ export function onStage(options: StageOptions, script: (stage: Stage) => Promise
   let processes = 0;
   const connect = (given: Config) => {
     const own = { ...given, name: `process ${++processes}` };
-    return new Map(Array.from(own.clusters, ([name, one]) => [name, new Cluster(name, one, own)]));
+    return new Map(Array.from(own.clusters, ([name, one]) => [name, new ConfiguredCluster(name, one, own)]));
   };
   const settings = { east: { olderVersion: '4.0.8', ...options.east }, west: options.west ?? {}, north: {} } as const;
   return onModels(settings, async (brokers, network) => {

@@ -3,7 +3,7 @@ import { createLayout } from 'isthmus';
 import { expect, it } from 'vitest';
 import {
   joinStatus,
-  Progress,
+  ProgressLine,
   statusDocument,
   statusText,
   type TopicView,
@@ -84,6 +84,6 @@ it.each([
   [[moved(OPEN), convergedTopic('t/n/x')], '1 of 1 topic converged · 1 move · 0 entries/s'],
 ])('the progress line counts moves apart from replicated topics (%#)', (topics, start) => {
   const written: string[] = [];
-  new Progress({ columns: 200, write: (text) => written.push(text) }).show(documentOf(...topics));
+  new ProgressLine({ columns: 200, write: (text) => written.push(text) }).show(documentOf(...topics));
   expect(written).toEqual([expect.stringContaining(`\x1b[K${start}`)]);
 });

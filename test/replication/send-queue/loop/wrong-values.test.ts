@@ -1,6 +1,6 @@
 import type { BatchFormat, Layout, RebatchBudget } from 'isthmus/send-queue';
 import { describe, expect, it } from 'vitest';
-import { Run } from '../../../../src/replication/send-queue/loop/run.js';
+import { LoopRun } from '../../../../src/replication/send-queue/loop/loop-run.js';
 import { SharedCall } from '../../../../src/replication/send-queue/loop/shared-call.js';
 import { type Batch, FORMAT, type Hashed } from './cluster.js';
 import { type Call, HALVES, newStage, numbers, type Options, Time } from './stage.js';
@@ -196,7 +196,7 @@ describe('a wrong budget', () => {
 });
 
 describe('an exception of the loop itself', () => {
-  const newRun = () => new Run({ wait: new Time().wait, onError: () => undefined });
+  const newRun = () => new LoopRun({ wait: new Time().wait, onError: () => undefined });
 
   it('rejects `done` if it comes from the listener of a shared call', async () => {
     const run = newRun();

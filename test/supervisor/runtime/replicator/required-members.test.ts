@@ -3,7 +3,7 @@ import { type CursorStore, createReplicator, type EntrySource } from 'isthmus';
 import { testEntrySource } from 'isthmus/testing';
 import { describe, expect, it } from 'vitest';
 import { withCapabilities } from '../../../../src/supervisor/runtime/source.js';
-import { evidenceOf } from '../../../../src/testing/source-reader.js';
+import { evidenceOf } from '../../../../src/testing/checked-reader.js';
 import { partitionHost } from '../../../support/partition-host.js';
 import { requiredOf } from '../../../support/required-members.js';
 import { verdictOf } from '../../../support/verdict.js';

@@ -8,12 +8,12 @@ export * from './backlogs.js';
 export { endOfOldest, upTo } from './balance.js';
 export * from './cursor-history.js';
 export * from './deletion.js';
-export * from './pace.js';
 export * from './quota-policies.js';
 export * from './quota-trend.js';
 export { endOfCount, type Receipts, type SendCount, type Sender, sendCountOf } from './receipts.js';
 export * from './roles.js';
 export * from './start.js';
+export * from './sync-pace.js';
 export * from './transfer.js';
 export {
   allBefore,

@@ -21,7 +21,7 @@ import { RepairedOnStandby } from './repaired-copies.js';
 import { type ClassicSide, entriesIn, openOn, type Reading, readRanges, SAMPLE_ENTRIES } from './twins.js';
 
 /** Some entries of the standby. Their number of messages is an upper bound after some of them were removed. */
-export class Tally {
+export class EntryTally {
   ranges: PositionRanges = [];
   private added: Range[] = [];
   /** How many more messages than entries there are. */
@@ -48,9 +48,9 @@ export class Tally {
 export type Judge = (twin: Identity | undefined, entry: Entry, at: SourcePosition, isNew: boolean) => TwinState;
 
 export class StandbyPass {
-  readonly acknowledged = new Tally();
+  readonly acknowledged = new EntryTally();
   /** The entries whose twins are not found, although consumers may have processed them. */
-  readonly unproven = new Tally();
+  readonly unproven = new EntryTally();
   /** Positions at which readers get nothing. A marker there would keep the mark-delete position from advancing. */
   hidden: PositionRanges = [];
   /** The entries that come after a later message of their origin: a replicator or a repair has sent them again. */

@@ -1,5 +1,5 @@
 /** Decides what the follower reads from one cluster before it starts the rounds from that cluster. */
-import { CALM_EVERY, ROUND_MS } from './pace.js';
+import { CALM_EVERY, ROUND_MS } from './sync-pace.js';
 
 /**
  * Statistics cost a broker much, so in a steady state only one of this many rounds asks for them. The standby's show a new role too, so

@@ -1,5 +1,5 @@
-import type { Cluster } from '../../cluster.js';
 import type { Config } from '../../config/index.js';
+import type { ConfiguredCluster } from '../../configured-cluster.js';
 import type { Invocation } from '../../invocation.js';
 import { runJobs } from '../../jobs.js';
 import { plural } from '../../status/index.js';
@@ -11,7 +11,7 @@ import { resyncScalable } from './resync-scalable.js';
 export async function resyncCommand(
   invocation: Invocation,
   config: Config,
-  clusters: ReadonlyMap<string, Cluster>,
+  clusters: ReadonlyMap<string, ConfiguredCluster>,
 ): Promise<number> {
   const { to = '' } = invocation.call;
   const found = await findJobs({ invocation, config, clusters }, { classic: resyncClassic, scalable: resyncScalable });

@@ -6,8 +6,8 @@ import { type GivenSettings, matches } from '../../../../supervisor/core/selecti
 import type { Supervisor, SupervisorSettings, TopicPage } from '../../../../supervisor/runtime/index.js';
 import { createSupervisor } from '../../../../supervisor/runtime/supervisor/index.js';
 import { supervisedCluster } from '../../../adapter/cluster/index.js';
-import type { Cluster } from '../../cluster.js';
 import { type Config, changeOf } from '../../config/index.js';
+import type { ConfiguredCluster } from '../../configured-cluster.js';
 import { answerOperators } from '../../operator-requests.js';
 import type { Log } from '../../output.js';
 import { askProcesses, runningIn } from '../../processes.js';
@@ -30,7 +30,7 @@ export class Program {
   private readonly supervisor: Supervisor;
   private readonly startedAtMs = Date.now();
   /** The clusters that have passed their checks. */
-  private readonly ready: Cluster[] = [];
+  private readonly ready: ConfiguredCluster[] = [];
   private logging: Promise<void> | undefined;
   /** The cached status of the other isthmus processes, and the time at which it was requested. */
   private others: Promise<readonly StatusDocument[]> = Promise.resolve([]);
@@ -44,7 +44,7 @@ export class Program {
 
   constructor(
     private config: Config,
-    private readonly clusters: ReadonlyMap<string, Cluster>,
+    private readonly clusters: ReadonlyMap<string, ConfiguredCluster>,
     private readonly log: Log,
     /** The name or the pattern of the topics for which every step of replication is logged. */
     traced?: string,

@@ -1,10 +1,10 @@
 /** The command `run`. */
 import { messageOf } from '../../../../modules/errors.js';
 import type { Call } from '../../arguments.js';
-import type { Cluster } from '../../cluster.js';
 import { type Config, ConfigFollower } from '../../config/index.js';
+import type { ConfiguredCluster } from '../../configured-cluster.js';
 import { type Print, textLog } from '../../output.js';
-import { Progress, type StatusServer, startStatusServer } from '../../status/index.js';
+import { ProgressLine, type StatusServer, startStatusServer } from '../../status/index.js';
 import { Program } from './program.js';
 
 const SHOW_MS = 250;
@@ -13,11 +13,11 @@ const SHOW_MS = 250;
 export async function run(
   call: Call,
   config: Config,
-  clusters: ReadonlyMap<string, Cluster>,
+  clusters: ReadonlyMap<string, ConfiguredCluster>,
   print: Print,
   end: Promise<void>,
 ): Promise<number> {
-  const progress = call.log === 'text' && process.stdout.isTTY ? new Progress(process.stdout) : undefined;
+  const progress = call.log === 'text' && process.stdout.isTTY ? new ProgressLine(process.stdout) : undefined;
   const log = print.entry ?? textLog((line) => (progress === undefined ? print.log(line) : progress.log(line)));
   const program = new Program(config, clusters, log, call.trace, call.suggest);
   const stopping = new AbortController();

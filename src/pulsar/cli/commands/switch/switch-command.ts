@@ -2,8 +2,8 @@ import { orUndefined, RETRY, retry } from '../../../../platform/index.js';
 import { coverOf } from '../../../../supervisor/core/selection/index.js';
 import { briefOf } from '../../brief.js';
 import { isByPattern } from '../../classic-subscriptions.js';
-import type { Cluster } from '../../cluster.js';
 import { type Config, clustersOf, followsPolicies, settingsFor } from '../../config/index.js';
+import type { ConfiguredCluster } from '../../configured-cluster.js';
 import type { Invocation } from '../../invocation.js';
 import { type Job, type Report, runJobs } from '../../jobs.js';
 import { plural } from '../../status/index.js';
@@ -18,7 +18,7 @@ import { switchClassic } from './switch-classic.js';
 export async function switchCommand(
   invocation: Invocation,
   config: Config,
-  clusters: ReadonlyMap<string, Cluster>,
+  clusters: ReadonlyMap<string, ConfiguredCluster>,
 ): Promise<number> {
   const { lost, to = '', force, 'dry-run': isDryRun } = invocation.call;
   const found = await findJobs({ invocation, config, clusters }, { classic: switchClassic, scalable: moveOne });
@@ -54,7 +54,7 @@ async function moveOne(move: Move, topic: string, subscription: string, report: 
   const { config, clusters, source, destination } = move;
   const { lost, force: isForced } = move.invocation.call;
   const { isDryRun, log, progress, confirm } = report;
-  const hasConsumers = ({ name, admin }: Cluster) =>
+  const hasConsumers = ({ name, admin }: ConfiguredCluster) =>
     retry(
       async () => {
         const found = await admin.subscriptions(topic);

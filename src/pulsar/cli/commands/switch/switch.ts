@@ -15,12 +15,12 @@ import {
 import { RANGES_SETTING } from '../../../adapter/admin/index.js';
 import { subscriptionsOf } from '../../../adapter/cluster/index.js';
 import { pulsarSubscriptions } from '../../../adapter/index.js';
-import type { Cluster } from '../../cluster.js';
 import type { Direction } from '../../config/index.js';
+import type { ConfiguredCluster } from '../../configured-cluster.js';
 import { type Facts, NotApplicable } from '../../jobs.js';
 import { plural } from '../../status/index.js';
 
-export type TopicCluster = Pick<Cluster, 'name' | 'admin' | 'client' | 'state'>;
+export type TopicCluster = Pick<ConfiguredCluster, 'name' | 'admin' | 'client' | 'state'>;
 
 interface CommandOptions {
   /** The name of the topic, `tenant/namespace/name`. */

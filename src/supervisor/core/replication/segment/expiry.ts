@@ -1,6 +1,6 @@
 /** Skips the entries that have reached the time to live before they were sent. */
 import type { Lanes } from '../lanes/lanes.js';
-import type { Planner } from '../planning/planner.js';
+import type { EntryPlanner } from '../planning/entry-planner.js';
 import type { EntryRecord } from './entry-record.js';
 import { earlier, type SegmentState } from './segment-state.js';
 
@@ -8,7 +8,7 @@ export class Expiry {
   constructor(
     private readonly state: SegmentState,
     private readonly lanes: Lanes,
-    private readonly planner: Planner,
+    private readonly planner: EntryPlanner,
   ) {}
 
   /** Skips queued entries whose TTL has expired. In-flight sends are not affected. */

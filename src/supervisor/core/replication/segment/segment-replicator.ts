@@ -4,7 +4,7 @@ import { isRemoteReplaced } from '../continuity/facts.js';
 import type { Sharing } from '../cursor/sharing.js';
 import { Lanes } from '../lanes/lanes.js';
 import { Chunking } from '../planning/chunking.js';
-import { Planner } from '../planning/planner.js';
+import { EntryPlanner } from '../planning/entry-planner.js';
 import type { PreparedPlans } from '../planning/prepared-plans.js';
 import type { RemoteTopicLayout } from '../remote-values.js';
 import { Expiry } from './expiry.js';
@@ -32,7 +32,7 @@ export class SegmentReplicator {
   private readonly state: SegmentState;
   private readonly chunking: Chunking;
   private readonly lanes: Lanes;
-  private readonly planner: Planner;
+  private readonly planner: EntryPlanner;
   private readonly reading: Reading;
   private readonly gaps: SourceGaps;
   private readonly expiry: Expiry;
@@ -53,7 +53,7 @@ export class SegmentReplicator {
     this.chunking = new Chunking(state);
     this.lanes = new Lanes(state, this.chunking);
     this.reading = new Reading(state.window, state.options);
-    this.planner = new Planner(state, this.lanes, this.chunking, this.reading);
+    this.planner = new EntryPlanner(state, this.lanes, this.chunking, this.reading);
     this.gaps = new SourceGaps(state, this.lanes, this.chunking);
     this.expiry = new Expiry(state, this.lanes, this.planner);
   }

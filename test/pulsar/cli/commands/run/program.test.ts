@@ -2,10 +2,10 @@
 import { PulsarAdmin, StateTopic } from 'isthmus/adapters/pulsar';
 import { expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../../../src/platform/index.js';
-import type { Cluster } from '../../../../../src/pulsar/cli/cluster.js';
 import { check } from '../../../../../src/pulsar/cli/commands/check/check.js';
 import { Program } from '../../../../../src/pulsar/cli/commands/run/program.js';
 import { parseConfig } from '../../../../../src/pulsar/cli/config/index.js';
+import type { ConfiguredCluster } from '../../../../../src/pulsar/cli/configured-cluster.js';
 import { createOn, ISTHMUS, scalable, topic } from '../../../../supervisor/core/topic-creation/turns.js';
 import { serve } from '../../../../support/http.js';
 import { MemoryTopicAdmins } from '../../../../support/memory-topic-admins.js';
@@ -20,8 +20,8 @@ const POLICIES = 'namespaces/shop/orders';
 async function clusterOf(
   name: string,
   answers: Readonly<Record<string, unknown>>,
-  more: Partial<Cluster['client']> = {},
-): Promise<Cluster> {
+  more: Partial<ConfiguredCluster['client']> = {},
+): Promise<ConfiguredCluster> {
   const url = await serve((request, response) => {
     const answer = request.method === 'GET' ? answers[request.url?.replace('/admin/v2/', '') ?? ''] : {};
     response.writeHead(answer === undefined ? 401 : 200);
@@ -29,7 +29,7 @@ async function clusterOf(
   });
   const broker = new ModelBroker();
   for (const topic of [STATE, LOCK]) broker.create(topic);
-  const client: Cluster['client'] = {
+  const client: ConfiguredCluster['client'] = {
     ...broker.client(),
     openLayoutSession: async () => ({ type: 'refused', code: 11, message: 'no such topic' }),
     watchTopics: async () => ({ type: 'unsupported', reason: 'no list of topics' }),
@@ -50,7 +50,7 @@ async function clusterOf(
     brokerName: async () => name,
     keepApartFrom: () => undefined,
     close,
-  } as Partial<Cluster> as Cluster;
+  } as Partial<ConfiguredCluster> as ConfiguredCluster;
 }
 
 function configOf(topics: string) {
@@ -120,7 +120,7 @@ it('one-way replication of a topic that matches a pattern starts even if the des
   const isOpen = new Promise<void>((resolve) => {
     open = resolve;
   });
-  const clusters = new Map<string, Cluster>();
+  const clusters = new Map<string, ConfiguredCluster>();
   for (const name of ['east', 'west']) {
     admins.addNamespace(name, topic);
     await createOn(admins, name, scalable([0]));
@@ -139,7 +139,7 @@ it('one-way replication of a topic that matches a pattern starts even if the des
         }),
       },
     );
-    clusters.set(name, { ...cluster, topicAdmin: admins.admin(name, ISTHMUS) } as Cluster);
+    clusters.set(name, { ...cluster, topicAdmin: admins.admin(name, ISTHMUS) } as ConfiguredCluster);
   }
   const said: string[] = [];
   const config = configOf('{ public/default/*: { directions: [east -> west], createTopics: true } }');
@@ -176,7 +176,7 @@ it('the program stops although a cluster does not answer any more', async () => 
 
 it('the program logs once why it cannot get the leader lock of a cluster', async () => {
   let refusals = 0;
-  const openProducer: Cluster['client']['openProducer'] = async ({ topic }) => {
+  const openProducer: ConfiguredCluster['client']['openProducer'] = async ({ topic }) => {
     if (topic === LOCK) refusals++;
     return { type: 'refused', code: 4, message: 'no right to produce' };
   };

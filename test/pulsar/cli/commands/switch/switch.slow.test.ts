@@ -5,13 +5,13 @@ import { PulsarAdmin, StateTopic } from '../../../../../src/pulsar/adapter/index
 import { storeOf } from '../../../../../src/pulsar/adapter/topic/direction-names.js';
 import { segmentTopic } from '../../../../../src/pulsar/adapter/topic/segment-topics.js';
 import { parseCall } from '../../../../../src/pulsar/cli/arguments.js';
-import type { Cluster } from '../../../../../src/pulsar/cli/cluster.js';
 import {
   replaceLost,
   switchConsumers,
   type TopicCluster,
 } from '../../../../../src/pulsar/cli/commands/switch/switch.js';
 import { switchCommand } from '../../../../../src/pulsar/cli/commands/switch/switch-command.js';
+import type { ConfiguredCluster } from '../../../../../src/pulsar/cli/configured-cluster.js';
 import type { Terminal } from '../../../../../src/pulsar/cli/terminal.js';
 import {
   createLayout,
@@ -270,7 +270,7 @@ async function called(a: MemoryCluster, b: MemoryCluster, line: string, settings
     b.use((to) => {
       prepare?.(from.admin, to.admin);
       const more = { stateNamespace: 'public/isthmus', stateTopic: STATE, classicTopics: { names: async () => [] } };
-      const both = [from, to].map((one) => ({ ...one, ...more }) as unknown as Cluster);
+      const both = [from, to].map((one) => ({ ...one, ...more }) as unknown as ConfiguredCluster);
       return switchCommand(invocation, configOf(topics), new Map(both.map((one) => [one.name, one])));
     }),
   );

@@ -1,0 +1,127 @@
+/**
+ * The SQL of one opened destination. No statement has parameters, so that several share a round trip. No setting, lock or cursor
+ * outlives its transaction, so that a pooler can change the backend between transactions.
+ */
+import { randomBytes } from 'node:crypto';
+import { hashKey } from '../core/index.js';
+import { GUARD } from './failures.js';
+import type { Settings } from './options.js';
+import { type Change, PLACE, VERSION } from './rows.js';
+
+/** The advisory lock that lets several processes create the table at once: "isthmus" in ASCII. */
+const CREATION_LOCK = 0x697374686d7573n;
+
+export class DestinationStatements {
+  readonly table: string;
+  readonly #name: string;
+  readonly #begin: string;
+  /** Each transaction takes this advisory lock, plus the number of its lane. So abandoned backends cannot pile up. */
+  readonly #ownLock = randomBytes(8).readBigUInt64BE() >> 2n;
+  /** Each transaction shares the advisory lock of this key and its timeout. Other processes recognise its backend by that lock. */
+  readonly #mark: number;
+  readonly #timeoutMs: number;
+
+  /** `literal` quotes a text. */
+  constructor(
+    { name, schema, timeoutMs }: Pick<Settings<unknown>, 'name' | 'schema' | 'timeoutMs'>,
+    private readonly literal: (text: string) => string,
+  ) {
+    this.table = schema === undefined ? 'isthmus_windows' : `"${schema}".isthmus_windows`;
+    this.#name = literal(name);
+    this.#mark = hashKey(`isthmus ${name}`) >>> 1;
+    this.#timeoutMs = timeoutMs;
+    this.#begin = `BEGIN ISOLATION LEVEL READ COMMITTED;
+      SET LOCAL statement_timeout = ${timeoutMs};
+      SET LOCAL lock_timeout = ${Math.floor(timeoutMs / 3)};
+      SET LOCAL idle_in_transaction_session_timeout = ${timeoutMs}`;
+  }
+
+  /** Advisory locks belong to a database. So `isDistinct` is false if the opening has reached this database through another pool. */
+  beginOpening(): string {
+    return `${this.#begin}; SELECT pg_try_advisory_xact_lock(${this.#ownLock}) AS "isDistinct"`;
+  }
+
+  /** The lock orders the openings of one name, so that only one list of pools can be the first. */
+  findTable(): string {
+    return `SELECT pg_advisory_xact_lock(${CREATION_LOCK + 1n + BigInt(this.#mark)}); SELECT 1 WHERE to_regclass('${this.table}') IS NOT NULL`;
+  }
+
+  createTable(): string {
+    return `SELECT pg_advisory_xact_lock(${CREATION_LOCK}); CREATE TABLE IF NOT EXISTS ${this.table} (
+      name text COLLATE "C",
+      source text COLLATE "C",
+      version integer NOT NULL,
+      state text NOT NULL,
+      seen_at_ms bigint NOT NULL,
+      PRIMARY KEY (name, source))`;
+  }
+
+  readAll(): string {
+    return `SELECT source, version, state, seen_at_ms FROM ${this.table} WHERE name = ${this.#name}`;
+  }
+
+  /** The server parses the name as in SQL, and returns it as an identifier that is safe in a statement. */
+  quoteTable(name: string): string {
+    return `SELECT ${this.literal(name)}::regclass::text AS quoted`;
+  }
+
+  findPlace(): string {
+    return `${this.readAll()} AND source = '${PLACE}'`;
+  }
+
+  /** One statement has one snapshot. So the first rows of another process are never seen without its place. */
+  findRowWithoutPlace(quotedTable: string): string {
+    return `SELECT 1 FROM ${quotedTable} WHERE NOT EXISTS (${this.findPlace()}) LIMIT 1`;
+  }
+
+  /** `transaction_timeout` exists from PostgreSQL 17 on. Its text, such as `2s`, is a valid interval. */
+  beginAndRead(sources: readonly string[], lane: number): string {
+    return `${this.#begin};
+      SELECT pg_advisory_xact_lock(${this.#ownLock + BigInt(lane)}),
+        pg_advisory_xact_lock_shared(${this.#mark}, ${this.#timeoutMs}),
+        extract(epoch FROM current_setting('transaction_timeout', true)::interval) * 1000 AS "serverTimeoutMs";
+      ${this.readAll()} AND source IN (${sources.map(this.literal).join()})`;
+  }
+
+  /**
+   * Writes each row whose state is still `before`, and returns those rows. `xmax` is 0 for an inserted row. The order prevents deadlocks.
+   *
+   * A commit runs the query of a cursor WITH HOLD, and this query fails. So only `commitSwap`, which closes the cursor, can commit.
+   * The commit is durable even where the server's default says otherwise.
+   */
+  swap(changes: readonly Change[]): string {
+    const rows = changes.map(({ source, state, seenAtMs }) => ({ source, state, ms: seenAtMs }));
+    const expected = Object.fromEntries(changes.map(({ source, before }) => [source, before]));
+    return `SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off';
+      DECLARE ${GUARD} CURSOR WITH HOLD FOR SELECT current_setting('${GUARD}');
+      INSERT INTO ${this.table} AS stored (name, source, version, state, seen_at_ms)
+      SELECT ${this.#name}, source, ${VERSION}, state, ms
+      FROM json_to_recordset(${this.literal(JSON.stringify(rows))}) AS given (source text, state text, ms bigint)
+      ORDER BY source COLLATE "C"
+      ON CONFLICT (name, source) DO UPDATE
+      SET state = excluded.state, seen_at_ms = greatest(stored.seen_at_ms, excluded.seen_at_ms)
+      WHERE stored.state = ${this.literal(JSON.stringify(expected))}::jsonb ->> stored.source
+      RETURNING source, xmax = 0 AS "isNew"`;
+  }
+
+  /** A COMMIT alone would succeed although the transaction is aborted or over. CLOSE fails in both cases. */
+  commitSwap(): string {
+    return `CLOSE ${GUARD}; COMMIT`;
+  }
+
+  /**
+   * No timeout of the server ends a backend that waits for the rest of a statement, so a vanished host would keep its locks for hours.
+   * This ends a backend only if it has our role, our mark and a lock on our table, and has outlasted the timeout of its own client.
+   * The server shows those backends to the role of the login, and not to a role from SET ROLE.
+   */
+  endAbandoned(): string {
+    return `SELECT set_config('role', 'none', true);
+      SELECT pg_terminate_backend(backend.pid)
+      FROM pg_stat_activity AS backend JOIN pg_locks AS mark USING (pid)
+      WHERE backend.datname = current_database() AND backend.usename = session_user
+        AND mark.locktype = 'advisory' AND mark.objsubid = 2 AND mark.classid = ${this.#mark}
+        AND backend.pid IN (SELECT pid FROM pg_locks WHERE relation = to_regclass('${this.table}'))
+        AND backend.wait_event_type = 'Client'
+        AND backend.state_change < now() - mark.objid::bigint * interval '1 millisecond'`;
+  }
+}

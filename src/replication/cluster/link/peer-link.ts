@@ -1,0 +1,128 @@
+/** The parts of a link: one gate, one lane for the loops and exchanges, and one lane for the checks of quiet topics. */
+import type { PeerState } from '../../../modules/merge-rule/internal.js';
+import type { DescribedSource } from '../../send-queue/index.js';
+import { REQUESTS_IN_FLIGHT, RoundTrip } from '../../send-queue/internal.js';
+import type { ClusterRequest, ClusterResponse } from '../options.js';
+import type { TopicId } from '../store.js';
+import type { Creation, Described, Exchanged, Failed, Job, Listed, Refusal } from '../wire/index.js';
+import { ByteRate } from './byte-rate.js';
+import { type Carrier, type DestinationEvents, describeJob, LinkDestination, WITHDRAWN } from './destination.js';
+import { Gate } from './gate.js';
+import type { LinkOptions, LinkState } from './options.js';
+import { RequestLane } from './request-lane.js';
+import { Flow, SmallWork, type Work } from './work.js';
+
+export class PeerLink<Data> {
+  /** How long the last small job of a loop has taken, with its wait for a request. */
+  delayMs = 0;
+  readonly #gate: Gate<Data>;
+  readonly #rate: ByteRate;
+  readonly #copies: RequestLane<Data>;
+  /** Checks have their own request in flight, so that neither kind of work can crowd out the other. */
+  readonly #checks: RequestLane<Data>;
+  readonly #carrier: Carrier<Data>;
+  readonly #roundTrip = new RoundTrip();
+  readonly #open = new Set<Work<Data>>();
+
+  /** Probes the peer, unless the link is paused at once. */
+  constructor(private readonly given: LinkOptions<Data>) {
+    const options: LinkOptions<Data> = { ...given, send: (request) => this.#send(request) };
+    const { clock } = options;
+    this.#gate = new Gate(options, () => {
+      this.#copies.schedule();
+      this.#checks.schedule();
+    });
+    this.#rate = new ByteRate(options.maxBytesPerSecond, clock, () => this.#copies.schedule());
+    this.#copies = new RequestLane(options, this.#gate, this.#rate, {
+      maxLarge: 3,
+      hasSparePlace: true,
+      fewJobs: REQUESTS_IN_FLIGHT,
+    });
+    const noRate = new ByteRate(undefined, clock, () => this.#checks.schedule());
+    this.#checks = new RequestLane(options, this.#gate, noRate, { maxLarge: 1, hasSparePlace: false, fewJobs: 0 });
+    this.#carrier = {
+      roundTripMs: () => this.#roundTrip.ms,
+      submit: (create) => this.#submit(this.#copies, create),
+    };
+  }
+
+  get state(): LinkState {
+    return this.#gate.state;
+  }
+
+  /** Why the peer is unreachable. */
+  get failure(): string | undefined {
+    return this.#gate.failure;
+  }
+
+  get isPaused(): boolean {
+    return this.#gate.isPaused;
+  }
+
+  get rateLimitedMs(): number {
+    return this.#rate.limitedMs;
+  }
+
+  /** The destination for the loop of one topic. Close it with its loop. */
+  destination(topic: TopicId, events: DestinationEvents = {}): LinkDestination<Data> {
+    return new LinkDestination(this.#carrier, topic, events);
+  }
+
+  /** Describes a topic that has no loop. */
+  check(topic: TopicId, sources: readonly DescribedSource[], create?: Creation): Promise<Described | Refusal | Failed> {
+    return this.#ask(this.#checks, describeJob(topic, { sources }, create));
+  }
+
+  exchange({ name, generation }: TopicId, state: PeerState): Promise<Exchanged | Refusal | Failed> {
+    return this.#ask(this.#copies, { kind: 'exchange', topic: name, generation, state });
+  }
+
+  listGenerations(after: string | undefined): Promise<Listed | Failed> {
+    return this.#ask(this.#checks, { kind: 'listGenerations', after });
+  }
+
+  /** Starts no more requests, not even probes. Jobs wait. */
+  pause(): void {
+    this.#gate.setMode('paused');
+  }
+
+  resume(): void {
+    this.#gate.setMode('running');
+  }
+
+  /** Fails all jobs, also those that come later. */
+  close(): void {
+    this.#gate.setMode('closed');
+    for (const work of this.#open) work.fail(WITHDRAWN);
+  }
+
+  /** The time of a request with copies includes a transaction, so only the others show the distance. */
+  #send(request: ClusterRequest<Data>): Promise<ClusterResponse> {
+    const { send, now, clock } = this.given;
+    if (request.batches.length > 0) return send(request);
+    const startMs = now();
+    return Promise.resolve(send(request)).then((response) => {
+      this.#roundTrip.take(Math.max(0, now() - startMs), clock.nowMs);
+      return response;
+    });
+  }
+
+  #ask<Result>(lane: RequestLane<Data>, job: Job): Promise<Result> {
+    return this.#submit<Result>(lane, (onDone) => new SmallWork(new Flow(), job, onDone));
+  }
+
+  #submit<Result>(lane: RequestLane<Data>, create: (onDone: (result: Result) => void) => Work<Data>): Promise<Result> {
+    const { clock } = this.given;
+    const sinceMs = clock.nowMs;
+    return new Promise((resolve) => {
+      const work = create((result) => {
+        if (lane === this.#copies && !work.hasCopies) this.delayMs = clock.nowMs - sinceMs;
+        this.#open.delete(work);
+        resolve(result);
+      });
+      this.#open.add(work);
+      if (this.#gate.isClosed) work.fail(WITHDRAWN);
+      else lane.add(work);
+    });
+  }
+}

@@ -1,0 +1,292 @@
+/** Carries the jobs of one queue: it keeps a few requests in flight, and repeats those that fail or hang. */
+import { messageOf } from '../../../modules/errors.js';
+import { TICK_MS } from '../../../modules/tasks/index.js';
+import { type Answer, type Failed, failed } from '../wire/index.js';
+import type { ByteRate } from './byte-rate.js';
+import { FairQueue } from './fair-queue.js';
+import type { Gate } from './gate.js';
+import { JobLimit } from './job-limit.js';
+import type { LinkOptions } from './options.js';
+import { halvesOf, type Packed, pack, SMALL_BYTES } from './packing.js';
+import { RequestLimit, type SizedRequest } from './request-limit.js';
+import { SlowTopics } from './slow-topics.js';
+import { carry } from './transport.js';
+import type { Slice, Work } from './work.js';
+
+/** A request seems to hang after this time. By then, the receiver knows which topic is slow, and answers the repeated request without it. */
+const PATIENCE_MS = 2_000;
+/** A single copy or job that hangs for so long fails. */
+const HANG_MS = 30_000;
+/** The pause of a job that the peer was too busy for grows with the time for which that job has waited. */
+const BUSY_PAUSE = { leastMs: 2 * TICK_MS, partOfTime: 1 / 8 };
+
+interface Places {
+  /** The requests with any number of jobs that may be in flight. They may have the bytes of so many requests of the quick size. */
+  readonly maxLarge: number;
+  /** True if one more request with only small jobs may be in flight. */
+  readonly hasSparePlace: boolean;
+  /** While fewer jobs are in flight, there is little to join, so any number of requests may be. That fills a long link with one topic. */
+  readonly fewJobs: number;
+}
+
+interface Flight<Data> extends SizedRequest {
+  readonly slices: readonly Slice<Data>[];
+  readonly isRetry: boolean;
+  readonly isSpare: boolean;
+  readonly sinceMs: number;
+  /** Infinite once the request has been found late. */
+  patienceMs: number;
+}
+
+export class RequestLane<Data> {
+  readonly #queue = new FairQueue<Data>();
+  readonly #slowTopics = new SlowTopics<Data>((work) => {
+    this.#queue.add(work);
+    this.schedule();
+  });
+  readonly #limit: RequestLimit;
+  readonly #jobLimit = new JobLimit();
+  readonly #flights = new Set<Flight<Data>>();
+  /** The halves of failed requests. */
+  readonly #retries: (readonly Slice<Data>[])[] = [];
+  /** For each job, the first of the answers in a row that said that the peer is busy. */
+  readonly #busySinceMs = new WeakMap<Work<Data>, number>();
+  /** For each job, the slice that was sent last, until it is answered. The answer to another slice would confirm the wrong copies. */
+  readonly #openSlices = new WeakMap<Work<Data>, Slice<Data>>();
+  #lastElapsedMs = 0;
+  #isScheduled = false;
+  #isWatching = false;
+
+  constructor(
+    private readonly options: LinkOptions<Data>,
+    private readonly gate: Gate<Data>,
+    private readonly rate: ByteRate,
+    private readonly places: Places,
+  ) {
+    this.#limit = new RequestLimit(options.maxRequestBytes);
+  }
+
+  add(work: Work<Data>): void {
+    this.#slowTopics.add(work);
+  }
+
+  /** Sends without a timer, but after the running code, so that the jobs of one burst share a request. */
+  schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.options.clock.start(async () => {
+      await undefined;
+      this.#isScheduled = false;
+      while (this.#sendNext());
+    });
+  }
+
+  #sendNext(): boolean {
+    const { maxLarge, hasSparePlace, fewJobs } = this.places;
+    const flights = [...this.#flights];
+    const jobCount = flights.reduce((count, { slices }) => count + slices.length, 0);
+    const freePlaces = Math.max(maxLarge + Number(hasSparePlace) - flights.length, fewJobs - jobCount);
+    if (!this.gate.isOpen || freePlaces <= 0) return false;
+    if ((this.#retries[0] ?? this.#queue.peek()) === undefined || !this.rate.allowsRequest()) return false;
+
+    const limit = this.#limit.bytes;
+    const { quickBytes } = this.#limit;
+    const bytesBefore = sum(flights, 'bytes');
+    const isCrowded = freePlaces <= Number(hasSparePlace) || bytesBefore + limit > maxLarge * quickBytes;
+    if (isCrowded && flights.some(({ isSpare }) => isSpare)) return false;
+    // The search for one bad job must leave room for the other topics.
+    const mayRetry = flights.filter(({ isRetry }) => isRetry).length < Math.max(1, maxLarge - 1);
+    const retry = mayRetry ? this.#retries.shift()?.filter(({ work }) => !work.isDone) : undefined;
+    if (retry?.length === 0) return true;
+    const { slices, isFull }: Packed<Data> =
+      retry === undefined
+        ? pack(this.#queue, Math.min(limit, this.rate.bytesPerTick), this.#jobLimit.jobs, isCrowded)
+        : { slices: retry, isFull: false };
+    if (slices.length === 0) return false;
+
+    const hangs = Math.min(...slices.map(({ work }) => work.flow.hangs));
+    const flight = {
+      slices,
+      limit,
+      quickBytes,
+      bytesBefore,
+      bytes: sum(slices, 'bytes'),
+      isFull: isFull && limit <= this.rate.bytesPerTick,
+      isRetry: retry !== undefined,
+      isSpare: isCrowded,
+      sinceMs: this.options.clock.nowMs,
+      patienceMs: Math.max(PATIENCE_MS * 2 ** hangs, Math.min(HANG_MS, 3 * this.#lastElapsedMs)),
+    };
+    this.rate.spend(sum(slices, 'batchBytes'));
+    for (const slice of slices) this.#openSlices.set(slice.work, slice);
+    this.#flights.add(flight);
+    this.options.clock.start(() => this.#fly(flight));
+    if (!this.#isWatching) this.options.clock.start(() => this.#watch());
+    return true;
+  }
+
+  async #fly(flight: Flight<Data>): Promise<void> {
+    const jobs = flight.slices.map((slice) => slice.work.load(slice));
+    const { clock, now } = this.options;
+    const startMs = now();
+    const outcome = await carry(this.options, jobs);
+    const elapsedMs = Math.max(0, now() - startMs, clock.nowMs - flight.sinceMs - TICK_MS);
+    // A peer that has tried no job answers at once, which says nothing about the time of its work.
+    const isTimed = 'value' in outcome && !outcome.value.every((answer) => answer.type === 'failed' && answer.isBusy);
+    if (isTimed) {
+      // A request that was given up has waited for a slow topic, and says nothing about the next one.
+      if (this.#flights.has(flight)) this.#lastElapsedMs = elapsedMs;
+      this.#jobLimit.takeResponse(jobs.length, elapsedMs);
+    }
+    if (!this.#flights.has(flight)) {
+      if ('value' in outcome) this.#takeLate(flight, outcome.value, isTimed ? elapsedMs : undefined);
+      return;
+    }
+    if ('cause' in outcome) {
+      // The request keeps its place until the probe has ended, so that a dead peer gets no further requests meanwhile.
+      flight.patienceMs = Number.POSITIVE_INFINITY;
+      const failure = failed(`send has failed, while other requests succeed: ${messageOf(outcome.cause)}`);
+      this.gate.verify((isPeerWell) => this.#repeat(flight, isPeerWell, failure));
+      return;
+    }
+    this.#flights.delete(flight);
+    if (isTimed) this.#measure(flight, outcome.value, elapsedMs);
+    for (const [i, slice] of flight.slices.entries()) this.#take(slice, outcome.value[i] as Answer);
+    this.schedule();
+  }
+
+  /** A job that is still held back need not be sent again. */
+  #takeLate(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number | undefined): void {
+    this.#limit.takeLateResponse(flight);
+    const awaited: [Slice<Data>, Answer][] = [];
+    // All leave their lines first, because each answer sends the next job of its line.
+    for (const [i, slice] of flight.slices.entries()) {
+      const answer = answers[i] as Answer;
+      if (answer.type === 'failed' || this.#openSlices.get(slice.work) !== slice) continue;
+      if (this.#slowTopics.remove(slice.work)) awaited.push([slice, answer]);
+    }
+    if (awaited.length > 0 && elapsedMs !== undefined) this.#measure(flight, answers, elapsedMs);
+    for (const [slice, answer] of awaited) this.#take(slice, answer);
+  }
+
+  #measure(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number): void {
+    // Jobs without copies are quicker than any write, so their time says nothing about a request with copies.
+    if (!flight.isFull && flight.slices.every(({ count }) => count === 0)) return;
+    const waitedMs = Math.max(...flight.slices.map((slice, i) => waitOf(slice, answers[i] as Answer)));
+    this.#limit.takeResponse(flight, elapsedMs, waitedMs);
+  }
+
+  #take(slice: Slice<Data>, answer: Answer): void {
+    const { work } = slice;
+    if (work.isDone || this.#openSlices.get(work) !== slice) return;
+    if (answer.type === 'failed') {
+      // If the peer's whole store is down, that is one failure of the link, and not one for each topic.
+      this.gate.verify((isPeerWell) => (isPeerWell ? this.#takeFailure(work, answer) : this.add(work)));
+      return;
+    }
+    this.#busySinceMs.delete(work);
+    this.#openSlices.delete(work);
+    if (work.hasCopies) work.flow.hangs = 0;
+    work.take(answer, slice);
+    this.#slowTopics.takeAnswer(slice, answer);
+  }
+
+  /** A busy peer says nothing about the job. If the job failed, its loop would blame its batches, and send them one by one. */
+  #takeFailure(work: Work<Data>, failure: Failed): void {
+    if (work.isDone) return;
+    const { question } = work.flow;
+    if (failure.isBusy && question !== undefined) return this.#slowTopics.hold(work, question);
+    const { clock } = this.options;
+    const sinceMs = this.#busySinceMs.get(work) ?? clock.nowMs;
+    const waitedMs = clock.nowMs - sinceMs;
+    if (!failure.isBusy || waitedMs >= HANG_MS) return this.#fail(work, failure);
+    this.#busySinceMs.set(work, sinceMs);
+    clock.start(async () => {
+      await clock.sleep(Math.max(BUSY_PAUSE.leastMs, waitedMs * BUSY_PAUSE.partOfTime));
+      this.add(work);
+    });
+  }
+
+  #fail(work: Work<Data>, failure: Failed): void {
+    work.fail(failure);
+    this.add(work);
+  }
+
+  /** Ends a request that has failed or hangs. Without a `failure`, even its smallest form gets another try. */
+  #repeat(flight: Flight<Data>, isPeerWell: boolean, failure: Failed | undefined): void {
+    if (!this.#flights.delete(flight)) return;
+    this.schedule();
+    const slices = flight.slices.filter(({ work }) => !work.isDone);
+    const [first] = slices;
+    if (!isPeerWell || first === undefined) {
+      for (const { work } of slices) this.add(work);
+      return;
+    }
+    const isAlone = flight.slices.length === 1;
+    const halves = halvesOf(slices);
+    if (!flight.isRetry && halves.length > 0) this.#limit.takeFailure(flight);
+    if (isAlone) first.work.flow.isSuspect = true;
+    if (failure === undefined) this.#repeatHung(slices);
+    else if (halves.length > 0) this.#retries.push(...halves);
+    else if (isAlone) this.#fail(first.work, failure);
+    else this.#retries.push(slices);
+  }
+
+  /** The peer may still be storing these slices. A large one is sent again only when its topic is free, and then alone. */
+  #repeatHung(slices: readonly Slice<Data>[]): void {
+    const atOnce: Slice<Data>[] = [];
+    for (const slice of slices) {
+      const { work } = slice;
+      const { flow } = work;
+      const isCheap = slice.bytes <= SMALL_BYTES && !this.#slowTopics.has(flow);
+      // If it hangs again although its topic was free, its size can be the cause.
+      if (flow.question === undefined || isCheap || flow.hangs > 1) {
+        atOnce.push(slice);
+      } else {
+        flow.isSuspect ||= slice.bytes > SMALL_BYTES;
+        this.#slowTopics.hold(work, flow.question);
+      }
+    }
+    const halves = halvesOf(atOnce);
+    if (atOnce.length > 0) this.#retries.push(...(halves.length > 0 ? halves : [atOnce]));
+  }
+
+  async #watch(): Promise<void> {
+    const { clock } = this.options;
+    this.#isWatching = true;
+    while (this.#flights.size > 0 && !this.gate.isClosed) {
+      await clock.sleep(TICK_MS);
+      for (const flight of this.#flights) {
+        const waitedMs = clock.nowMs - flight.sinceMs;
+        if (waitedMs >= flight.patienceMs) this.#doubt(flight, waitedMs);
+      }
+    }
+    this.#isWatching = false;
+  }
+
+  /** A request that is only slow is answered before the probe that follows it, or still waits in the peer's line. */
+  #doubt(flight: Flight<Data>, waitedMs: number): void {
+    flight.patienceMs = Number.POSITIVE_INFINITY;
+    const problem = `send has not answered for ${waitedMs / 1000} s, while other requests succeed`;
+    this.gate.verify((isPeerWell) => {
+      if (!this.#flights.has(flight)) return;
+      if (isPeerWell && waitedMs < HANG_MS && this.gate.peerDelayMs >= waitedMs / 2) {
+        flight.patienceMs = waitedMs + PATIENCE_MS;
+        return;
+      }
+      if (flight.slices.length === 1) for (const { work } of flight.slices) work.flow.hangs++;
+      this.#repeat(flight, isPeerWell, waitedMs >= HANG_MS ? failed(problem) : undefined);
+    });
+  }
+}
+
+/** The time of a job that says nothing about the size of requests. A slow topic has its own size. */
+function waitOf<Data>({ work }: Slice<Data>, answer: Answer): number {
+  if (answer.type !== 'stored') return 0;
+  const { waitedMs = 0, slowMs = 0 } = answer;
+  return work.flow.slowSize === undefined ? waitedMs : waitedMs + slowMs;
+}
+
+function sum<Field extends string>(items: readonly Readonly<Record<Field, number>>[], field: Field): number {
+  return items.reduce((total, item) => total + item[field], 0);
+}

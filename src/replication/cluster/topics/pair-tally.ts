@@ -1,0 +1,108 @@
+/** Counts the pairs of one peer as they change, so that a status need not visit the quiet topics. */
+import { formatSourcePosition } from '../../../modules/entry/index.js';
+import { show } from '../../../modules/errors.js';
+import type { MessageHashes } from '../../send-queue/index.js';
+import type { BlockedBatch, PeerStatus, TopicCounts, TopicPeerStatus } from '../status.js';
+import type { Pair } from './pair.js';
+
+const MAX_BLOCKED = 100;
+
+type State = TopicPeerStatus['state'];
+
+/** What the sending knows about a peer. */
+export interface SenderStatus extends Omit<PeerStatus, 'skippedBatches' | 'losses' | 'convergence'> {
+  /** The topics whose calls fail now, and the report of one of them. */
+  readonly failing: { readonly count: number; readonly example: string | undefined };
+  /** Names one topic that waits, and says why. */
+  readonly waitingExample: string | undefined;
+}
+
+export class PairTally<Data, Message extends MessageHashes> {
+  readonly lagging = new Set<Pair<Data, Message>>();
+  readonly #failing = new Set<Pair<Data, Message>>();
+  /** All other pairs have caught up. */
+  readonly #byState: Readonly<Record<Exclude<State, 'caughtUp'>, Set<Pair<Data, Message>>>> = {
+    starting: new Set(),
+    copying: new Set(),
+    waiting: new Set(),
+    blocked: new Set(),
+    paused: new Set(),
+  };
+  readonly #pins = new Map<Pair<Data, Message>, number>();
+
+  constructor(private readonly pairs: ReadonlySet<Pair<Data, Message>>) {}
+
+  take(pair: Pair<Data, Message>): void {
+    const { state } = pair;
+    include(this.lagging, pair, pair.lag !== undefined);
+    include(this.#failing, pair, pair.failure !== undefined && state !== 'paused');
+    if (state !== 'caughtUp' && this.#byState[state].has(pair)) return;
+    for (const pairs of Object.values(this.#byState)) pairs.delete(pair);
+    if (state !== 'caughtUp') this.#byState[state].add(pair);
+  }
+
+  /** Counts the sealed segments that the peer still needs. */
+  takePins(pair: Pair<Data, Message>): void {
+    let pins = 0;
+    for (const segment of pair.topic.layout?.segments.values() ?? []) {
+      if (segment.state === 'sealed' && !pair.isDrained(segment)) pins++;
+    }
+    if (pins > 0) this.#pins.set(pair, pins);
+    else this.#pins.delete(pair);
+  }
+
+  remove(pair: Pair<Data, Message>): void {
+    for (const pairs of [this.lagging, this.#failing, this.#pins, ...Object.values(this.#byState)]) pairs.delete(pair);
+  }
+
+  /** `unread` is the number of topics that have no pair yet. */
+  counts(unread: number, isPeerPaused: boolean): TopicCounts {
+    const { starting, copying, waiting, blocked, paused } = this.#byState;
+    if (isPeerPaused) {
+      return { starting: 0, caughtUp: 0, copying: 0, waiting: 0, blocked: 0, paused: this.pairs.size + unread };
+    }
+    return {
+      starting: starting.size + unread,
+      caughtUp: this.pairs.size - starting.size - copying.size - waiting.size - blocked.size - paused.size,
+      copying: copying.size,
+      waiting: waiting.size,
+      blocked: blocked.size,
+      paused: paused.size,
+    };
+  }
+
+  details(): Pick<SenderStatus, 'blocked' | 'pinnedSegments' | 'failing' | 'waitingExample'> {
+    const [failing] = this.#failing;
+    const [waiting] = this.#byState.waiting;
+    let pinnedSegments = 0;
+    for (const pins of this.#pins.values()) pinnedSegments += pins;
+    return {
+      blocked: this.#blocked(),
+      pinnedSegments,
+      failing: { count: this.#failing.size, example: failing?.failure },
+      waitingExample: waiting && `${show(waiting.topic.id.name)}: ${waiting.refusal}`,
+    };
+  }
+
+  #blocked(): BlockedBatch[] {
+    const batches: BlockedBatch[] = [];
+    for (const { sender, topic, blockages } of this.#byState.blocked) {
+      for (const { segmentId, position, reason } of blockages) {
+        if (batches.length === MAX_BLOCKED) return batches;
+        batches.push({
+          peer: sender.name,
+          topic: topic.id,
+          segmentId,
+          position: formatSourcePosition(position),
+          reason,
+        });
+      }
+    }
+    return batches;
+  }
+}
+
+function include<Member>(set: Set<Member>, member: Member, isIncluded: boolean): void {
+  if (isIncluded) set.add(member);
+  else set.delete(member);
+}
