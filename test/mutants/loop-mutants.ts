@@ -28,7 +28,7 @@ const ROWS: readonly Row[] = [
   [
     'the evidence is not stored',
     'loop/progress.ts',
-    'evidence: evidence.map(formatClaim) }',
+    'evidence: evidence.map(formatProof) }',
     'evidence: [] }',
     RESTORES,
     'by a new process, which',

@@ -18,7 +18,7 @@ describe('nextPosition', () => {
     ['another such time gives another position', '5000:4000000', 3020, '5000:4000014'],
     ['a position without a time is followed by the time', '0:41', 5000, '5000:0'],
     ['the latest time fits the entry id', `${LAST_ID}:0`, LATEST_MS, `${LAST_ID}:${LATEST_MS}000`],
-  ])('%s', (_claim, last, nowMs, expected) => {
+  ])('%s', (_proof, last, nowMs, expected) => {
     const position = nextPosition(last === undefined ? undefined : parseSourcePosition(last), nowMs);
     expect(formatSourcePosition(position)).toBe(expected);
   });

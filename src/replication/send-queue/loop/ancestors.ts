@@ -36,9 +36,9 @@ export class Ancestors {
 export function withAncestors<Copy extends OfferedCopy>(copy: Copy, keys: HashRange, progress: Progress): Copy {
   if (copy.offer.previous !== null) return copy;
   // The host may have deleted the windows of an ancestor whose keys have had later copies.
-  const claims = within(progress.inherited, keys).filter(({ range }) => !spans(progress.evidence, range));
-  if (claims.length === 0) return copy;
-  const ancestors = claims.map((claim) => ({ ...claim, upTo: formatSourcePosition(claim.upTo) }));
+  const proofs = within(progress.inherited, keys).filter(({ range }) => !spans(progress.evidence, range));
+  if (proofs.length === 0) return copy;
+  const ancestors = proofs.map((proof) => ({ ...proof, upTo: formatSourcePosition(proof.upTo) }));
   const offer: OfferWithAncestors = { ...copy.offer, ancestors };
   return { ...copy, offer };
 }

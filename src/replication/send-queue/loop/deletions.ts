@@ -2,7 +2,7 @@
 import { isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { TICK_MS } from '../../../modules/tasks/index.js';
-import { batchOf, type Claim, highestOf, includes, justBefore, textOf } from './evidence.js';
+import { batchOf, highestOf, includes, justBefore, type Proof, textOf } from './evidence.js';
 import { hullOf } from './exclusions.js';
 import type { LoopRun } from './loop-run.js';
 import { copiedUpTo } from './losses.js';
@@ -36,7 +36,7 @@ export interface InspectedRead<Data> extends ReadResult<Data> {
 /** What the stored progress and the destination show, which can be more than this loop has sent. */
 interface Copied {
   readonly stored: Progress;
-  readonly shown: readonly Claim[];
+  readonly shown: readonly Proof[];
   /** The destination has each batch up to here. */
   readonly all: SourcePosition | undefined;
   /** It has no batch after this position. */
@@ -118,8 +118,8 @@ export class Deletions<Data, Message> {
     this.#judgedUpTo = later(upTo, copied.all);
   }
 
-  /** True if the evidence of this loop has these claims, as far as they reach into a gap. */
-  #knows(shown: readonly Claim[], gapEnd: SourcePosition): boolean {
+  /** True if the evidence of this loop has these proofs, as far as they reach into a gap. */
+  #knows(shown: readonly Proof[], gapEnd: SourcePosition): boolean {
     const { evidence } = this.source.progress.current;
     return shown.every(({ range, upTo }) => includes(evidence, { range, upTo: isAfter(upTo, gapEnd) ? gapEnd : upTo }));
   }

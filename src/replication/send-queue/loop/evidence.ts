@@ -24,65 +24,65 @@ import {
   withoutIncluded,
 } from '../../../modules/ring/index.js';
 
-/** A segment has a claim for each segment of the destination that it reaches. A longer list than this keeps its search. */
+/** A segment has a proof for each segment of the destination that it reaches. A longer list than this keeps its search. */
 const SHORT_LIST = 16;
-/** No list of claims changes after its first search. */
+/** No list of proofs changes after its first search. */
 const SEARCHES = new WeakMap<readonly Ranged[], OverlapSearch<Ranged>>();
 
 /** The destination has had all copies for these keys up to this position. */
-export interface Claim {
+export interface Proof {
   readonly range: HashRange;
   readonly upTo: SourcePosition;
 }
 
-type Ranged = Pick<Claim, 'range'>;
+type Ranged = Pick<Proof, 'range'>;
 
-/** A claim about an ancestor of a segment. */
-export interface InheritedClaim extends Claim {
+/** A proof about an ancestor of a segment. */
+export interface InheritedProof extends Proof {
   readonly producer: string;
 }
 
 /** What the window of a segment shows for these keys, which must belong to that segment. */
-export function claimsOf(window: DedupWindow, producer: string, keys: HashRange): Claim[] {
+export function proofsOf(window: DedupWindow, producer: string, keys: HashRange): Proof[] {
   const upTo = window.watermark(producer);
   const floors = window.floors(producer).map((floor) => ({ range: floor.range, upTo: floor.watermark }));
   return within(upTo === undefined ? floors : [{ range: keys, upTo }, ...floors], keys);
 }
 
-export function includes(evidence: readonly Claim[], { range, upTo }: Claim): boolean {
-  const reached = overlapping(evidence, range).filter((claim) => !isAfter(upTo, claim.upTo));
+export function includes(evidence: readonly Proof[], { range, upTo }: Proof): boolean {
+  const reached = overlapping(evidence, range).filter((proof) => !isAfter(upTo, proof.upTo));
   return coverTogether(rangesOf(reached), range);
 }
 
-/** True if each key of the range has a claim, at any position. */
-export function spans(evidence: readonly Claim[], range: HashRange): boolean {
+/** True if each key of the range has a proof, at any position. */
+export function spans(evidence: readonly Proof[], range: HashRange): boolean {
   return coverTogether(rangesOf(overlapping(evidence, range)), range);
 }
 
-/** Returns the same list if it includes all new claims. A claim goes when a later claim covers its range. */
-export function withClaims(evidence: readonly Claim[], claims: readonly Claim[]): readonly Claim[] {
-  const missing = claims.filter((claim) => !includes(evidence, claim));
+/** Returns the same list if it includes all new proofs. A proof goes when a later proof covers its range. */
+export function withProofs(evidence: readonly Proof[], proofs: readonly Proof[]): readonly Proof[] {
+  const missing = proofs.filter((proof) => !includes(evidence, proof));
   if (missing.length === 0) return evidence;
   const added = withoutIncluded(missing, replaces);
-  const kept = evidence.filter((old) => !overlapping(added, old.range).some((claim) => replaces(claim, old)));
+  const kept = evidence.filter((old) => !overlapping(added, old.range).some((proof) => replaces(proof, old)));
   return [...kept, ...added];
 }
 
-function replaces(claim: Claim, old: Claim): boolean {
-  return covers(claim.range, old.range) && !isAfter(old.upTo, claim.upTo);
+function replaces(proof: Proof, old: Proof): boolean {
+  return covers(proof.range, old.range) && !isAfter(old.upTo, proof.upTo);
 }
 
-export function highestOf(evidence: readonly Claim[]): SourcePosition | undefined {
+export function highestOf(evidence: readonly Proof[]): SourcePosition | undefined {
   return sortedPositions(evidence).at(-1);
 }
 
 /** The highest position up to which all these ranges have their copies; undefined if some keys have none. Pass at least one range. */
-export function commonPosition(evidence: readonly Claim[], ranges: readonly HashRange[]): SourcePosition | undefined {
+export function commonPosition(evidence: readonly Proof[], ranges: readonly HashRange[]): SourcePosition | undefined {
   return ranges.map((range) => positionOf(overlapping(evidence, range), range)).reduce(earliest);
 }
 
 /** Evidence that includes a position also includes each earlier position, so a binary search finds the last one. */
-function positionOf(evidence: readonly Claim[], range: HashRange): SourcePosition | undefined {
+function positionOf(evidence: readonly Proof[], range: HashRange): SourcePosition | undefined {
   const positions = sortedPositions(evidence);
   let [low, high] = [0, positions.length];
   while (low < high) {
@@ -119,22 +119,22 @@ export function textOf(position: SourcePosition | undefined): string | undefined
   return position && formatSourcePosition(batchOf(position));
 }
 
-/** The claims as far as they concern a range. */
-export function within<Kind extends Ranged>(claims: readonly Kind[], range: HashRange): Kind[] {
-  return overlapping(claims, range).map((claim) => ({ ...claim, range: intersection(claim.range, range) }));
+/** The proofs as far as they concern a range. */
+export function within<Kind extends Ranged>(proofs: readonly Kind[], range: HashRange): Kind[] {
+  return overlapping(proofs, range).map((proof) => ({ ...proof, range: intersection(proof.range, range) }));
 }
 
 /** The claims that concern some keys of a range, in their order. */
-export function overlapping<Kind extends Ranged>(claims: readonly Kind[], range: HashRange): Kind[] {
-  if (claims.length <= SHORT_LIST) return claims.filter((claim) => overlaps(claim.range, range));
-  const search = SEARCHES.get(claims) ?? overlapSearch(claims);
-  SEARCHES.set(claims, search);
+export function overlapping<Kind extends Ranged>(proofs: readonly Kind[], range: HashRange): Kind[] {
+  if (proofs.length <= SHORT_LIST) return proofs.filter((proof) => overlaps(proof.range, range));
+  const search = SEARCHES.get(proofs) ?? overlapSearch(proofs);
+  SEARCHES.set(proofs, search);
   return search(range) as Kind[];
 }
 
-/** The claims as far as they concern none of these ranges. */
-export function outside<Kind extends Ranged>(claims: readonly Kind[], ranges: readonly HashRange[]): readonly Kind[] {
-  return ranges.length === 0 ? claims : gapsBetween(ranges).flatMap((gap) => within(claims, gap));
+/** The proofs as far as they concern none of these ranges. */
+export function outside<Kind extends Ranged>(proofs: readonly Kind[], ranges: readonly HashRange[]): readonly Kind[] {
+  return ranges.length === 0 ? proofs : gapsBetween(ranges).flatMap((gap) => within(proofs, gap));
 }
 
 /** The parts of the ring that lie in none of the ranges, in their order. */
@@ -153,10 +153,10 @@ export function keysWithout(range: HashRange, others: readonly HashRange[]): Has
   return rangesOf(outside([{ range }], others));
 }
 
-export function rangesOf(claims: readonly Ranged[]): HashRange[] {
-  return claims.map(({ range }) => range);
+export function rangesOf(proofs: readonly Ranged[]): HashRange[] {
+  return proofs.map(({ range }) => range);
 }
 
-function sortedPositions(evidence: readonly Claim[]): SourcePosition[] {
+function sortedPositions(evidence: readonly Proof[]): SourcePosition[] {
   return evidence.map(({ upTo }) => upTo).sort(comparePositions);
 }

@@ -1,7 +1,7 @@
 /** Makes the progress of a segment true again after the destination has lost copies, and reports what has happened. */
 import { hasReached, later } from '../../../modules/entry/index.js';
 import { formatRange } from '../../../modules/ring/index.js';
-import { batchOf, type Claim, cursorAt, type InheritedClaim, justBefore, textOf } from './evidence.js';
+import { batchOf, cursorAt, type InheritedProof, justBefore, type Proof, textOf } from './evidence.js';
 import type { LoopRun } from './loop-run.js';
 import { harmOf, intactUpTo, rewind } from './losses.js';
 import { type ReadResult, readBatches } from './reads.js';
@@ -58,7 +58,7 @@ export class Healer<Data, Message> {
   }
 
   /** Returns false, and changes nothing, if a second loop has healed the segment. The view can be older than that healing. */
-  async heal(run: LoopRun, { view, heals }: Comparison, lost: readonly Claim[]): Promise<boolean> {
+  async heal(run: LoopRun, { view, heals }: Comparison, lost: readonly Proof[]): Promise<boolean> {
     const { shared, source } = this;
     const start = await readBatches(shared, run, { segment: source.segment, after: undefined, maxBatches: 1 });
     await source.refreshProgress(run);
@@ -88,7 +88,7 @@ export class Healer<Data, Message> {
     this.#repeated = undefined;
   }
 
-  #withLossIn(view: View, lost: readonly Claim[]): RepeatedLosses | undefined {
+  #withLossIn(view: View, lost: readonly Proof[]): RepeatedLosses | undefined {
     const { producer, segment } = this.source;
     return lost.length === 0 ? undefined : withLoss(this.#repeated, lost, view.evidenceOf(producer, segment.range));
   }
@@ -98,7 +98,7 @@ export class Healer<Data, Message> {
 function healOwnCopies<Data, Message>(
   source: SourceSegment<Data, Message>,
   run: LoopRun,
-  { view, lost, start }: { readonly view: View; readonly lost: readonly Claim[]; readonly start: ReadResult<Data> },
+  { view, lost, start }: { readonly view: View; readonly lost: readonly Proof[]; readonly start: ReadResult<Data> },
 ): void {
   const { segment, producer, pauses, deletions } = source;
   const { batches, retention } = start;
@@ -132,16 +132,16 @@ function healOwnCopies<Data, Message>(
 export function giveUpAncestors<Data, Message>(
   source: SourceSegment<Data, Message>,
   run: LoopRun,
-  { view, lost }: { readonly view: View; readonly lost: readonly InheritedClaim[] },
+  { view, lost }: { readonly view: View; readonly lost: readonly InheritedProof[] },
 ): void {
-  const kept: InheritedClaim[] = [];
+  const kept: InheritedProof[] = [];
   for (const { producer, range, upTo } of lost) {
     const copies = `copies of ${producer} up to ${textOf(upTo)}, for the keys ${formatRange(range)}`;
     const problem = `the destination no longer shows ${copies}: ${RESTORED}. The source has pruned that segment, and perhaps earlier ones`;
-    // A claim covers a whole segment of the destination, so these keys need not have had a message.
+    // A proof covers a whole segment of the destination, so these keys need not have had a message.
     run.report('trimmed', `${problem}. Some messages can be missing. ${ADVICE}`);
-    kept.push(...view.evidenceOf(producer, range).map((claim) => ({ ...claim, producer })));
+    kept.push(...view.evidenceOf(producer, range).map((proof) => ({ ...proof, producer })));
   }
-  const intact = source.progress.current.inherited.filter((claim) => !lost.includes(claim));
+  const intact = source.progress.current.inherited.filter((proof) => !lost.includes(proof));
   source.progress.update({ inherited: [...intact, ...kept] });
 }

@@ -4,13 +4,13 @@ import type { HashRange } from '../../../modules/ring/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
 import {
   batchOf,
-  type Claim,
   commonPosition,
   cursorAt,
   highestOf,
-  type InheritedClaim,
+  type InheritedProof,
   includes,
   justBefore,
+  type Proof,
   rangesOf,
   spans,
 } from './evidence.js';
@@ -20,11 +20,11 @@ import type { View } from './view.js';
 
 /** The claims that a view lacks. */
 export interface Losses {
-  readonly own: readonly Claim[];
-  readonly inherited: readonly InheritedClaim[];
+  readonly own: readonly Proof[];
+  readonly inherited: readonly InheritedProof[];
 }
 
-/** The windows that a view must have, to be compared with the progress. The range of a segment includes all its claims. */
+/** The windows that a view must have, to be compared with the progress. The range of a segment includes all its proofs. */
 export function sourcesOf(segment: DescribedSource, { inherited }: Progress): DescribedSource[] {
   const ranges = new Map([[segment.producer, segment.range]]);
   // An ancestor is asked only for its own keys. After a merge of many segments, each of them has few.
@@ -46,12 +46,12 @@ export function lossesIn(
   isRetained: (producer: string) => boolean,
 ): Losses | undefined {
   const shown = view.evidenceOf(segment.producer, segment.range);
-  const own = progress.evidence.filter((claim) => !includes(shown, claim));
-  const inherited = progress.inherited.filter((claim) => {
-    const ofAncestor = view.evidenceOf(claim.producer, claim.range);
+  const own = progress.evidence.filter((proof) => !includes(shown, proof));
+  const inherited = progress.inherited.filter((proof) => {
+    const ofAncestor = view.evidenceOf(proof.producer, proof.range);
     // A host may delete the windows of a pruned segment. A restore would have removed the later copies of these keys too.
-    const isDeleted = ofAncestor.length === 0 && !isRetained(claim.producer) && spans(shown, claim.range);
-    return !isDeleted && !includes(ofAncestor, claim);
+    const isDeleted = ofAncestor.length === 0 && !isRetained(proof.producer) && spans(shown, proof.range);
+    return !isDeleted && !includes(ofAncestor, proof);
   });
   return own.length + inherited.length === 0 ? undefined : { own, inherited };
 }
@@ -66,7 +66,7 @@ export interface Rewind {
 }
 
 /** Moves the cursor back only as far as the lost ranges need, so that healing does not read a whole old segment. */
-export function rewind(progress: Progress, lost: readonly Claim[], shown: readonly Claim[]): Rewind {
+export function rewind(progress: Progress, lost: readonly Proof[], shown: readonly Proof[]): Rewind {
   const kept = commonPosition(shown, rangesOf(lost));
   const rewound = earliest(progress.cursor, kept && cursorAt(kept));
   // The last copy for quiet keys can be older than the batches that the host was allowed to delete.
@@ -79,8 +79,8 @@ export function rewind(progress: Progress, lost: readonly Claim[], shown: readon
 /** The position up to which the destination has kept all batches that were confirmed before a loss. */
 export function intactUpTo(
   before: Progress,
-  lost: readonly Claim[],
-  shown: readonly Claim[],
+  lost: readonly Proof[],
+  shown: readonly Proof[],
   pauses: Pauses,
 ): SourcePosition | undefined {
   const ends = lost.map(({ range }) => {
@@ -93,7 +93,7 @@ export function intactUpTo(
 
 /** The position up to which the destination has all batches, according to its windows or to a checkpoint that they confirm. */
 export function copiedUpTo(
-  shown: readonly Claim[],
+  shown: readonly Proof[],
   keys: HashRange,
   checkpoints: readonly (Checkpoint | undefined)[],
 ): SourcePosition | undefined {
@@ -102,8 +102,8 @@ export function copiedUpTo(
   return cursors.reduce(later, common && cursorAt(common));
 }
 
-function isShown(checkpoint: Checkpoint | undefined, shown: readonly Claim[]): boolean {
-  return checkpoint?.evidence.every((claim) => includes(shown, claim)) === true;
+function isShown(checkpoint: Checkpoint | undefined, shown: readonly Proof[]): boolean {
+  return checkpoint?.evidence.every((proof) => includes(shown, proof)) === true;
 }
 
 /** The facts about a source segment that show whether it can heal a loss. */
@@ -119,8 +119,8 @@ export interface Remains {
 
 /** Says whether the source has deleted batches whose copies are lost. Positions may have gaps, so that is not always known. */
 export function harmOf(
-  lost: readonly Claim[],
-  shown: readonly Claim[],
+  lost: readonly Proof[],
+  shown: readonly Proof[],
   { oldest, first, explained, pauses }: Remains,
 ): 'none' | 'possible' | 'certain' {
   const isDeleted = (position: SourcePosition): boolean => oldest === undefined || isAfter(oldest, batchOf(position));

@@ -15,7 +15,7 @@ export function withStored(own: Progress, stored: Progress): Progress {
   return withExclusions(withInheritanceOf(merged, stored), stored);
 }
 
-/** Adds the keys that only `other` has taken over from the ancestors, with their claims. Returns `own` if no key is new. */
+/** Adds the keys that only `other` has taken over from the ancestors, with their proofs. Returns `own` if no key is new. */
 export function withInheritanceOf(own: Progress, other: Progress): Progress {
   let merged = own;
   for (const keys of other.takenOver.flatMap((range) => keysWithout(range, own.takenOver))) {

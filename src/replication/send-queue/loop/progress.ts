@@ -10,7 +10,7 @@ import { checkInteger, checkVersion, IsthmusError, isRecord, show } from '../../
 import { FULL_RANGE, type HashRange, parseRange } from '../../../modules/ring/index.js';
 import { ownPosition } from '../input.js';
 import { checkProducerKey } from '../receiver/checks.js';
-import { type Claim, type InheritedClaim, outside, overlapping, rangesOf, within } from './evidence.js';
+import { type InheritedProof, outside, overlapping, type Proof, rangesOf, within } from './evidence.js';
 import type { StoredProgress } from './ports.js';
 import type { Settings } from './settings.js';
 
@@ -20,7 +20,7 @@ const VERSION = 1;
 export interface Checkpoint {
   readonly cursor: SourcePosition | undefined;
   /** It includes each copy up to the cursor, so the two are always stored together. */
-  readonly evidence: readonly Claim[];
+  readonly evidence: readonly Proof[];
 }
 
 /** The batches after one position, up to another. */
@@ -52,7 +52,7 @@ export interface Progress extends Checkpoint {
    * For each range of keys, the evidence of the nearest drained ancestor that has some. Copies arrive in order, so a destination that
    * shows this evidence also has all older ancestors. The list stays when the ancestors are pruned.
    */
-  readonly inherited: readonly InheritedClaim[];
+  readonly inherited: readonly InheritedProof[];
   /** The `sealedAtMs` of the segment when it was drained. A restore of the source can undo that seal. */
   readonly drainedSeal: number | undefined;
 }
@@ -104,21 +104,21 @@ export function releasedBy({ cursor, lasting }: Progress, { maxReplicaLagMs }: S
 }
 
 /** The claims that the children of a drained segment inherit for these keys. */
-export function bequestOf(producer: string, progress: Progress, keys = FULL_RANGE): readonly InheritedClaim[] {
+export function bequestOf(producer: string, progress: Progress, keys = FULL_RANGE): readonly InheritedProof[] {
   const evidence = within(progress.evidence, keys);
   const inherited = outside(within(progress.inherited, keys), rangesOf(evidence));
-  return [...evidence.map((claim) => ({ ...claim, producer })), ...inherited];
+  return [...evidence.map((proof) => ({ ...proof, producer })), ...inherited];
 }
 
-/** Replaces the claims for the keys that a segment has taken over from one parent. Returns the same list if they are unchanged. */
+/** Replaces the proofs for the keys that a segment has taken over from one parent. Returns the same list if they are unchanged. */
 export function withBequest(
-  inherited: readonly InheritedClaim[],
-  bequest: readonly InheritedClaim[],
+  inherited: readonly InheritedProof[],
+  bequest: readonly InheritedProof[],
   keys: HashRange,
-): readonly InheritedClaim[] {
+): readonly InheritedProof[] {
   const before = overlapping(inherited, keys);
   const after = within(bequest, keys);
-  const isSame = JSON.stringify(before.map(formatClaim)) === JSON.stringify(after.map(formatClaim));
+  const isSame = JSON.stringify(before.map(formatProof)) === JSON.stringify(after.map(formatProof));
   if (isSame) return inherited;
   return [...(before.length === 0 ? inherited : outside(inherited, [keys])), ...after];
 }
@@ -135,7 +135,7 @@ export function formatProgress(producer: string, progress: Progress): StoredProg
     ...(lasting !== undefined && { lasting: formatCheckpoint(lasting) }),
     heals,
     takenOver,
-    inherited: inherited.map(formatClaim),
+    inherited: inherited.map(formatProof),
     ...(drainedSeal !== undefined && { drainedSeal }),
     ...formatExclusions(progress),
   };
@@ -159,7 +159,7 @@ export function parseProgress(producer: string, json: unknown): Progress {
     lasting: lasting === undefined ? undefined : parseCheckpoint(lasting),
     heals: checkInteger('heals', heals ?? 0),
     takenOver: recordsOf('takenOver', takenOver).map(parseKeys),
-    inherited: recordsOf('inherited', inherited).map(parseInheritedClaim),
+    inherited: recordsOf('inherited', inherited).map(parseInheritedProof),
     drainedSeal: drainedSeal === undefined ? undefined : checkInteger('drainedSeal', drainedSeal, -1),
   };
   return heals === undefined ? takenOnTrust(progress, json.producer === undefined) : progress;
@@ -197,31 +197,31 @@ function parseExclusions(json: Readonly<Record<string, unknown>>): Pick<Progress
 }
 
 function formatCheckpoint({ cursor, evidence }: Checkpoint): StoredProgress & { readonly evidence: object[] } {
-  return { ...(cursor !== undefined && { cursor: formatSourcePosition(cursor) }), evidence: evidence.map(formatClaim) };
+  return { ...(cursor !== undefined && { cursor: formatSourcePosition(cursor) }), evidence: evidence.map(formatProof) };
 }
 
 function parseCheckpoint(json: unknown): Checkpoint {
   if (!isRecord(json)) refuse('`lasting` of the stored progress', json, 'an object');
   const { cursor, evidence = [] } = json;
-  return { cursor: parsePosition(cursor), evidence: recordsOf('evidence', evidence).map(parseClaim) };
+  return { cursor: parsePosition(cursor), evidence: recordsOf('evidence', evidence).map(parseProof) };
 }
 
 function parseKeys(range: unknown): HashRange {
   return parseRange(range, 'a range of the progress', 'invalidState');
 }
 
-function formatClaim(claim: Claim): object {
-  const { range, upTo } = claim;
-  return { range, upTo: formatSourcePosition(upTo), ...('producer' in claim && { producer: claim.producer }) };
+function formatProof(proof: Proof): object {
+  const { range, upTo } = proof;
+  return { range, upTo: formatSourcePosition(upTo), ...('producer' in proof && { producer: proof.producer }) };
 }
 
-function parseClaim({ range, upTo }: Readonly<Record<string, unknown>>): Claim {
+function parseProof({ range, upTo }: Readonly<Record<string, unknown>>): Proof {
   return { range: parseKeys(range), upTo: parseSourcePosition(upTo as string) };
 }
 
-function parseInheritedClaim(json: Readonly<Record<string, unknown>>): InheritedClaim {
+function parseInheritedProof(json: Readonly<Record<string, unknown>>): InheritedProof {
   checkProducerKey('a producer of the progress', json.producer);
-  return { ...parseClaim(json), producer: json.producer as string };
+  return { ...parseProof(json), producer: json.producer as string };
 }
 
 function parsePosition(text: unknown): SourcePosition | undefined {

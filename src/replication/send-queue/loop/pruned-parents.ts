@@ -2,7 +2,7 @@
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { formatRange, type HashRange, overlaps } from '../../../modules/ring/index.js';
-import { type InheritedClaim, keysWithout, outside, rangesOf, textOf, within } from './evidence.js';
+import { type InheritedProof, keysWithout, outside, rangesOf, textOf, within } from './evidence.js';
 import type { LoopRun } from './loop-run.js';
 import { bequestOf, type Progress } from './progress.js';
 import type { SourceSegment } from './source-segment.js';
@@ -20,7 +20,7 @@ export interface PrunedSegment {
   /** The keys for which its own ancestors were drained. */
   readonly takenOver: readonly HashRange[];
   /** The copies that the destination had confirmed. A failover can still remove them. */
-  readonly bequest: readonly InheritedClaim[];
+  readonly bequest: readonly InheritedProof[];
 }
 
 export function prunedSegmentOf<Data, Message>({
@@ -61,16 +61,16 @@ export async function giveUpPrunedParents<Data, Message>(
   progress.update({ inherited, takenOver: [segment.range] });
 }
 
-/** The nearest ancestor with a claim counts for each key. */
+/** The nearest ancestor with a proof counts for each key. */
 function withBequests(
-  inherited: readonly InheritedClaim[],
+  inherited: readonly InheritedProof[],
   pruned: readonly PrunedSegment[],
   orphaned: readonly HashRange[],
-): readonly InheritedClaim[] {
+): readonly InheritedProof[] {
   let result = inherited;
   for (const { bequest } of pruned.toSorted((a, b) => a.segmentId - b.segmentId)) {
-    const claims = orphaned.flatMap((keys) => within(bequest, keys));
-    result = [...outside(result, rangesOf(claims)), ...claims];
+    const proofs = orphaned.flatMap((keys) => within(bequest, keys));
+    result = [...outside(result, rangesOf(proofs)), ...proofs];
   }
   return result;
 }

@@ -1,6 +1,6 @@
 /** Tells a destination that forgets its windows from one that fails over. Each healing would store the same messages there again. */
 import { backoffMs } from '../../../modules/backoff.js';
-import { type Claim, includes } from './evidence.js';
+import { includes, type Proof } from './evidence.js';
 
 /** So many losses in a row are healed at once. */
 const FREE_HEALS = 3;
@@ -9,17 +9,17 @@ const PAUSE = { initialMs: 60_000, maxMs: 3_600_000 };
 /** The losses of one segment since the destination last showed the copies that were sent again. */
 export interface RepeatedLosses {
   readonly count: number;
-  readonly lost: readonly Claim[];
+  readonly lost: readonly Proof[];
   /** The text of the report, once the count is too high. */
   readonly failure?: string | undefined;
 }
 
 export function withLoss(
   before: RepeatedLosses | undefined,
-  lost: readonly Claim[],
-  shown: readonly Claim[],
+  lost: readonly Proof[],
+  shown: readonly Proof[],
 ): RepeatedLosses {
-  if (before === undefined || before.lost.every((claim) => includes(shown, claim))) return { count: 1, lost };
+  if (before === undefined || before.lost.every((proof) => includes(shown, proof))) return { count: 1, lost };
   return { ...before, count: before.count + 1, lost };
 }
 

@@ -16,7 +16,7 @@ import {
   type OutgoingRequest,
 } from './copy-outbox.js';
 import { Debt } from './debt.js';
-import { type Claim, spans, withClaims } from './evidence.js';
+import { type Proof, spans, withProofs } from './evidence.js';
 import { Flights } from './flights.js';
 import type { LoopRun } from './loop-run.js';
 import { lacksFirst } from './progress.js';
@@ -199,7 +199,7 @@ export class SegmentCopier<Data, Message extends MessageHashes> {
     request: OutgoingRequest<Data>,
     answersByRun: readonly (readonly CopyAnswer[])[],
   ): CopyAnswer | undefined {
-    const lastConfirmed = new Map<Target, Claim['upTo']>();
+    const lastConfirmed = new Map<Target, Proof['upTo']>();
     let unusual: CopyAnswer | undefined;
     for (const [i, { kind, target, batches, slots }] of request.runs.entries()) {
       const answers = answersByRun[i] as readonly CopyAnswer[];
@@ -236,11 +236,11 @@ export class SegmentCopier<Data, Message extends MessageHashes> {
   }
 
   /** Takes the cursor of the queue together with the new evidence. */
-  #record(claims: readonly Claim[]): void {
+  #record(proofs: readonly Proof[]): void {
     if (this.run.isOver) return;
     const { progress } = this.source;
     const { cursor } = this.#queue;
-    const evidence = withClaims(progress.current.evidence, claims);
+    const evidence = withProofs(progress.current.evidence, proofs);
     const hasMoved = !hasReached(progress.current.cursor, cursor);
     if (hasMoved || evidence !== progress.current.evidence) progress.update({ cursor, evidence });
     if (!hasMoved) return;

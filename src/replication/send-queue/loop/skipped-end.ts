@@ -6,7 +6,7 @@ import { DedupWindow, formatOffer } from '../../../modules/dedup-keys/index.js';
 import { isAfter, isSameEntry, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { type HashRange, overlaps } from '../../../modules/ring/index.js';
 import { withAncestors } from './ancestors.js';
-import { textOf, withClaims } from './evidence.js';
+import { textOf, withProofs } from './evidence.js';
 import type { LoopRun } from './loop-run.js';
 import type { Progress } from './progress.js';
 import type { CopyRun } from './runs.js';
@@ -42,7 +42,7 @@ export async function advanceWindows<Data, Message>(
       return copy === undefined ? [] : [withAncestors(copy, target.range, progress.current)];
     });
     if (copies.length === 0) {
-      progress.update({ evidence: withClaims(progress.current.evidence, view.evidenceOf(producer, segment.range)) });
+      progress.update({ evidence: withProofs(progress.current.evidence, view.evidenceOf(producer, segment.range)) });
       return true;
     }
     if (attempts >= ATTEMPTS_TO_REPORT) {

@@ -6,7 +6,7 @@ import { layoutOf } from '../planner.js';
 import { checkProducerKey } from '../receiver/checks.js';
 import type { DescribedSegment, DescribedSource } from '../receiver/messages.js';
 import type { DestinationSegment } from '../types.js';
-import { type Claim, claimsOf, within } from './evidence.js';
+import { type Proof, proofsOf, within } from './evidence.js';
 import type { Shared } from './shared.js';
 
 const NO_WINDOW: DedupSnapshot = { producers: {} };
@@ -30,7 +30,7 @@ export async function askForView<Data, Message>(
 export class View {
   readonly #segments: readonly ViewedSegment[];
   /** By producer key. */
-  readonly #claims = new Map<string, Claim[]>();
+  readonly #proofs = new Map<string, Proof[]>();
 
   /** Throws for a malformed response. */
   constructor(response: readonly DescribedSegment[]) {
@@ -50,9 +50,9 @@ export class View {
     });
     for (const { range, windows } of this.#segments) {
       for (const [producer, window] of windows) {
-        const claims = this.#claims.get(producer) ?? [];
-        this.#claims.set(producer, claims);
-        for (const claim of claimsOf(window, producer, range)) claims.push(claim);
+        const proofs = this.#proofs.get(producer) ?? [];
+        this.#proofs.set(producer, proofs);
+        for (const proof of proofsOf(window, producer, range)) proofs.push(proof);
       }
     }
   }
@@ -65,7 +65,7 @@ export class View {
   }
 
   /** The copies of a source segment that the destination has, for these keys. */
-  evidenceOf(producer: string, keys: HashRange): Claim[] {
-    return within(this.#claims.get(producer) ?? [], keys);
+  evidenceOf(producer: string, keys: HashRange): Proof[] {
+    return within(this.#proofs.get(producer) ?? [], keys);
   }
 }

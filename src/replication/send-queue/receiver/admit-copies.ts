@@ -1,7 +1,7 @@
 /** Decides which copies of a request the destination must store. */
 import { type DedupSnapshot, DedupWindow, type Offer, parseOffer } from '../../../modules/dedup-keys/index.js';
 import { checkInteger, checkObject, IsthmusError, messageOf, refuseArgument } from '../../../modules/errors.js';
-import type { InheritedClaim } from '../loop/evidence.js';
+import type { InheritedProof } from '../loop/evidence.js';
 import { type Ancestry, ancestryOf, parseAncestors, takeWindow } from './ancestry.js';
 import { checkCopyList, checkProducerKey } from './checks.js';
 import type { CopyAnswer, CopyRequest, RequestedCopy, SegmentResponse } from './messages.js';
@@ -55,7 +55,7 @@ export function copiesBySegment<Data>(request: CopyRequest<Data>): SegmentCopies
   const { producer, copies } = request;
   checkProducerKey('the producer of the request', producer);
   checkCopyList(copies);
-  const bySegment = new Map<number, { readonly copies: CheckedCopy<Data>[]; readonly ancestors: InheritedClaim[] }>();
+  const bySegment = new Map<number, { readonly copies: CheckedCopy<Data>[]; readonly ancestors: InheritedProof[] }>();
   let ancestorCount = 0;
   for (const [i, copy] of copies.entries()) {
     const { ancestors, ...checked } = checkedCopy(`copies[${i}]`, copy);
@@ -76,14 +76,14 @@ export function copiesBySegment<Data>(request: CopyRequest<Data>): SegmentCopies
 }
 
 function afterAncestors<Data>(element: SegmentCopies<Data>, ancestry: Ancestry): SegmentCopies<Data>[] {
-  const checks = Array.from(ancestry.claims.keys(), (producer) => ({ ...element, producer, copies: [], ancestry }));
+  const checks = Array.from(ancestry.proofs.keys(), (producer) => ({ ...element, producer, copies: [], ancestry }));
   return [...checks, { ...element, ancestry }];
 }
 
 function checkedCopy<Data>(
   name: string,
   copy: RequestedCopy<Data>,
-): CheckedCopy<Data> & { ancestors: InheritedClaim[] } {
+): CheckedCopy<Data> & { ancestors: InheritedProof[] } {
   checkObject(name, copy);
   const { segmentId, createdAtMs, offer, data } = copy;
   checkInteger(`${name}.segmentId`, segmentId);

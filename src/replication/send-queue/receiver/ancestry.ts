@@ -6,7 +6,7 @@
 import { type DedupWindow, type OfferJson, parseSourcePosition } from '../../../modules/dedup-keys/index.js';
 import { checkList, checkObject } from '../../../modules/errors.js';
 import { type HashRange, parseRange } from '../../../modules/ring/index.js';
-import { type Claim, claimsOf, type InheritedClaim, includes } from '../loop/evidence.js';
+import { type InheritedProof, includes, type Proof, proofsOf } from '../loop/evidence.js';
 import { checkProducerKey } from './checks.js';
 
 /** The field is part of the offer, because each transport carries an offer whole. A receiver that does not know it ignores it. */
@@ -15,7 +15,7 @@ export interface OfferWithAncestors extends OfferJson {
 }
 
 /** Throws `invalidArgument` or `invalidPosition`. */
-export function parseAncestors({ ancestors = [] }: OfferWithAncestors): InheritedClaim[] {
+export function parseAncestors({ ancestors = [] }: OfferWithAncestors): InheritedProof[] {
   checkList('the ancestors of the offer', ancestors);
   return ancestors.map((ancestor) => {
     checkObject('an ancestor of the offer', ancestor);
@@ -29,24 +29,24 @@ export function parseAncestors({ ancestors = [] }: OfferWithAncestors): Inherite
 /** What one segment must have before it takes the copies of a request. It is plain data, because a host may clone an element. */
 export interface Ancestry {
   /** By the producer key of the ancestor. */
-  readonly claims: ReadonlyMap<string, readonly Claim[]>;
-  /** The ancestors whose windows have been read, and lack a claim. An ancestor whose window was not read refuses nothing. */
+  readonly proofs: ReadonlyMap<string, readonly Proof[]>;
+  /** The ancestors whose windows have been read, and lack a proof. An ancestor whose window was not read refuses nothing. */
   readonly missing: Set<string>;
 }
 
-export function ancestryOf(ancestors: readonly InheritedClaim[]): Ancestry {
-  const claims = new Map<string, Claim[]>();
-  for (const { producer, ...claim } of ancestors) {
-    const ofProducer = claims.get(producer) ?? [];
-    claims.set(producer, ofProducer);
-    ofProducer.push(claim);
+export function ancestryOf(ancestors: readonly InheritedProof[]): Ancestry {
+  const proofs = new Map<string, Proof[]>();
+  for (const { producer, ...proof } of ancestors) {
+    const ofProducer = proofs.get(producer) ?? [];
+    proofs.set(producer, ofProducer);
+    ofProducer.push(proof);
   }
-  return { claims, missing: new Set() };
+  return { proofs, missing: new Set() };
 }
 
 /** A host may decide on an element again, so the last window counts. */
-export function takeWindow({ claims, missing }: Ancestry, producer: string, window: DedupWindow): void {
-  const isShown = (claim: Claim): boolean => includes(claimsOf(window, producer, claim.range), claim);
-  if ((claims.get(producer) ?? []).every(isShown)) missing.delete(producer);
+export function takeWindow({ proofs, missing }: Ancestry, producer: string, window: DedupWindow): void {
+  const isShown = (proof: Proof): boolean => includes(proofsOf(window, producer, proof.range), proof);
+  if ((proofs.get(producer) ?? []).every(isShown)) missing.delete(producer);
   else missing.add(producer);
 }

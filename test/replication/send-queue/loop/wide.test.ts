@@ -3,10 +3,10 @@ import { DedupWindow } from 'isthmus/dedup-keys';
 import { describeSegments, type Layout } from 'isthmus/send-queue';
 import { describe, expect, it } from 'vitest';
 import {
-  type Claim,
   commonPosition,
   includes,
-  withClaims,
+  type Proof,
+  withProofs,
 } from '../../../../src/replication/send-queue/loop/evidence.js';
 import { newStage, numbers } from './stage.js';
 
@@ -75,10 +75,10 @@ describe('a loop between layouts with many segments', () => {
 });
 
 describe('the work on the ranges of many segments', () => {
-  /** Counts how often `work` looks at the range of a claim. */
-  function looksOf(count: number, work: (claimsAt: (entryId: number) => Claim[]) => unknown): number {
+  /** Counts how often `work` looks at the range of a proof. */
+  function looksOf(count: number, work: (proofsAt: (entryId: number) => Proof[]) => unknown): number {
     let looks = 0;
-    const claimsAt = (entryId: number): Claim[] =>
+    const proofsAt = (entryId: number): Proof[] =>
       createLayout({ segments: count, nowMs: 0 }).active.map(({ range }, i) => ({
         upTo: at(entryId + i),
         range: {
@@ -89,12 +89,12 @@ describe('the work on the ranges of many segments', () => {
           },
         },
       }));
-    work(claimsAt);
+    work(proofsAt);
     return looks;
   }
 
-  function inherit(claims: readonly Claim[], producerOf: (index: number) => string): DedupWindow {
-    const parents = claims.map(({ range, upTo }, i) => {
+  function inherit(proofs: readonly Proof[], producerOf: (index: number) => string): DedupWindow {
+    const parents = proofs.map(({ range, upTo }, i) => {
       const window = new DedupWindow();
       const answer = window.offer(producerOf(i), {
         position: upTo,
@@ -108,17 +108,17 @@ describe('the work on the ranges of many segments', () => {
   }
 
   it.each<[string, Parameters<typeof looksOf>[1]]>([
-    ['adding claims', (claimsAt) => withClaims(claimsAt(0), claimsAt(1))],
+    ['adding proofs', (proofsAt) => withProofs(proofsAt(0), proofsAt(1))],
     [
-      'comparing claims',
-      (claimsAt) => {
-        const shown = [{ range: { start: 0, end: 0xffff }, upTo: at(0) }, ...claimsAt(1)];
-        return claimsAt(1).every((claim) => includes(shown, claim));
+      'comparing proofs',
+      (proofsAt) => {
+        const shown = [{ range: { start: 0, end: 0xffff }, upTo: at(0) }, ...proofsAt(1)];
+        return proofsAt(1).every((proof) => includes(shown, proof));
       },
     ],
-    ['finding the common position', (claimsAt) => commonPosition(claimsAt(0), [{ start: 0, end: 0xffff }])],
-    ['inheriting the windows of one producer', (claimsAt) => inherit(claimsAt(0), () => 'p')],
-    ['inheriting the windows of many producers', (claimsAt) => inherit(claimsAt(0), (i) => `p${i}`)],
+    ['finding the common position', (proofsAt) => commonPosition(proofsAt(0), [{ start: 0, end: 0xffff }])],
+    ['inheriting the windows of one producer', (proofsAt) => inherit(proofsAt(0), () => 'p')],
+    ['inheriting the windows of many producers', (proofsAt) => inherit(proofsAt(0), (i) => `p${i}`)],
   ])('%s looks at most 20 times as often at 1,000 ranges as at 100', (_, work) => {
     expect(looksOf(1_000, work)).toBeLessThanOrEqual(20 * looksOf(100, work));
   });
