@@ -1,4 +1,4 @@
-/** Splits, merges and removes the segments of a topic on one cluster. */
+/** Splits, merges and removes the segments of a topic on one cluster, and compares a layout with an earlier one. */
 
 export { type NewSegment, replaceSegments } from './assemble.js';
 export { hasShape, requireShape } from './checks.js';

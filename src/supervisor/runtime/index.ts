@@ -1,7 +1,6 @@
 /**
  * Runs the state machines of `core` and connects them with the ports that the application provides: `createReplicator` for the
- * entries of a topic, `createLayoutController` for its layout, the status and metrics of both, and
- * `createSupervisor` for many topics.
+ * entries of a topic, its status and metrics, and `createSupervisor` for many topics. It also exports the layout controller.
  */
 
 export * from '../../replication/layout-controller/index.js';
