@@ -60,10 +60,10 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: "kafka: zstd batches go to Node's decoder",
-    file: 'forwarding/kafka/wire/client.ts',
+    file: 'forwarding/kafka/wire/decompression.ts',
     from: 'codec === ZSTD.codec ? tryZstd(bytes) : undefined',
     to: 'undefined',
-    test: 'forwarding/kafka/codecs.test.ts',
+    test: 'forwarding/kafka/decompression.test.ts',
     title: 'does not reach',
   },
   {

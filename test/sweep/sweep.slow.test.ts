@@ -1,6 +1,6 @@
 /** A slice of the sweep: each scene without a fault, and chosen faults. `npm run test:more -- sweep` has all. */
 import { expect, it } from 'vitest';
-import { COMMANDS, type CommandName, optionsOf } from '../../src/pulsar/cli/command-table.js';
+import { COMMANDS, type CommandName, optionsOf } from '../../src/pulsar/cli/commands-and-options.js';
 import { SCENES } from './scenes/index.js';
 import { sweep } from './sweep.js';
 

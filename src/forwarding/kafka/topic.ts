@@ -25,8 +25,9 @@ import { Reporter } from './reporter.js';
 import { TombstoneWatch } from './tombstone-watch.js';
 import type { KafkaForwardOptions, KafkaRecord, KafkaTopic, KafkaTopicOptions } from './types.js';
 import { windowsIn, windowsOf } from './windows.js';
-import { type Client, codecsOf, loadClient } from './wire/client.js';
+import { type Client, loadClient } from './wire/client.js';
 import { type Connected, connect } from './wire/connect.js';
+import { codecsOf } from './wire/decompression.js';
 import { gateOf } from './write-gate.js';
 
 /** A member that cannot leave in this time loses its partitions when its session expires. */

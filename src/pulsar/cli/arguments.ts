@@ -14,7 +14,7 @@ import {
   OPTIONS,
   type Option,
   optionsOf,
-} from './command-table.js';
+} from './commands-and-options.js';
 import { BYTES, seconds } from './config/index.js';
 import { parsePeriod } from './period.js';
 import { suggester } from './suggest.js';

@@ -1,5 +1,5 @@
 /** Writes the commands that the program suggests, so that they can be pasted into a shell as they are. */
-import { isCommand, optionsOf } from './command-table.js';
+import { isCommand, optionsOf } from './commands-and-options.js';
 
 /** A command without the name of the program, unquoted: `['resume', topic, 0, '--cluster', 'east']`. */
 export type Words = readonly (string | number)[];

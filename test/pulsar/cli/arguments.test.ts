@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseCall } from '../../../src/pulsar/cli/arguments.js';
-import { COMMANDS, formOf, isCommand, OPTIONS, optionsOf } from '../../../src/pulsar/cli/command-table.js';
+import { COMMANDS, formOf, isCommand, OPTIONS, optionsOf } from '../../../src/pulsar/cli/commands-and-options.js';
 import { suggester } from '../../../src/pulsar/cli/suggest.js';
 import { harmless } from '../../../src/pulsar/cli/terminal.js';
 import { called, throughShell } from './calls.js';

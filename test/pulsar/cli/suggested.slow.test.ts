@@ -7,7 +7,7 @@ import { leftovers } from '../../../src/pulsar/adapter/check/leftovers.js';
 import { storeOf } from '../../../src/pulsar/adapter/cluster/index.js';
 import type { StateTopic } from '../../../src/pulsar/adapter/index.js';
 import { parseCall } from '../../../src/pulsar/cli/arguments.js';
-import { COMMANDS } from '../../../src/pulsar/cli/command-table.js';
+import { COMMANDS } from '../../../src/pulsar/cli/commands-and-options.js';
 import { answerOperators } from '../../../src/pulsar/cli/operator-requests.js';
 import { remedyText } from '../../../src/pulsar/cli/status/index.js';
 import { suggester } from '../../../src/pulsar/cli/suggest.js';

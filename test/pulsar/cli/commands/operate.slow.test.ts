@@ -25,7 +25,7 @@ import {
 } from '../../../../src/pulsar/adapter/index.js';
 import { NO_MERGES } from '../../../../src/pulsar/adapter/layout/host.js';
 import { parseCall } from '../../../../src/pulsar/cli/arguments.js';
-import { COMMANDS } from '../../../../src/pulsar/cli/command-table.js';
+import { COMMANDS } from '../../../../src/pulsar/cli/commands-and-options.js';
 import { answerOperators } from '../../../../src/pulsar/cli/operator-requests.js';
 import { readStatus } from '../../../../src/pulsar/cli/processes.js';
 import { statusDocument } from '../../../../src/pulsar/cli/status/index.js';

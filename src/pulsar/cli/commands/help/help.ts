@@ -11,7 +11,7 @@ import {
   type Option,
   optionsOf,
   takesTopic,
-} from '../../command-table.js';
+} from '../../commands-and-options.js';
 
 const WIDTH = 100;
 const TOPIC_HELP = `TOPIC is tenant/namespace/name, with or without topic:// or persistent://, or a name in public/default.

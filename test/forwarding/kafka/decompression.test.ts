@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type Client, codecsOf } from '../../../src/forwarding/kafka/wire/client.js';
+import type { Client } from '../../../src/forwarding/kafka/wire/client.js';
+import { codecsOf } from '../../../src/forwarding/kafka/wire/decompression.js';
 import { zstdCodec } from '../../../src/platform/index.js';
 import { loadPackage } from '../../../src/platform/modules.js';
 
