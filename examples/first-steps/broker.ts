@@ -7,7 +7,7 @@ const west = new MemoryBroker({ now: Date.now });
 await east.createTopic('orders', { segments: 1 });
 await west.createTopic('orders', { segments: 2 });
 
-// 2. Each cluster makes one call, for all its topics.
+// 2. Each cluster makes one call, for all its topics. It starts without peers, and gets its timer and its clock from you.
 const stop = new AbortController();
 const options = { format: MemoryBroker.format, wait, now: Date.now, onError: console.error, signal: stop.signal };
 const onEast = replicateCluster(east.store, {}, { cluster: 'east', ...options });
