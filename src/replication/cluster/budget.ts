@@ -2,6 +2,7 @@
 
 import { checkFunction, checkObject } from '../../modules/errors.js';
 import { RateLimit, type RateLimitEffect } from '../../modules/rate-limit/index.js';
+import { TICK_MS } from '../../modules/tasks/index.js';
 import type { GrantListener, RebatchBudget, RebatchCost, Wait } from '../send-queue/index.js';
 import type { BudgetUse, ObservedBudget } from './metrics.js';
 import type { Now } from './options.js';
@@ -61,11 +62,13 @@ export class RateBudget implements RebatchBudget, ObservedBudget {
     for (const effect of effects) {
       if (effect.type === 'granted') this.#waiting.get(effect.key)?.();
       // One sleep suffices, because the limit never asks for an earlier time than before.
-      else if (!this.#isSleeping) void this.#sleepUntil(effect.atMs);
+      else if (!this.#isSleeping) void this.#sleepTowards(effect.atMs);
     }
   }
 
-  async #sleepUntil(atMs: number): Promise<void> {
+  /** It sleeps for at most one tick, because a long timer would keep the host's process alive after the end of the replication. */
+  async #sleepTowards(goalMs: number): Promise<void> {
+    const atMs = Math.min(goalMs, this.#elapsedMs + TICK_MS);
     this.#isSleeping = true;
     try {
       await this.#options.wait(atMs - this.#elapsedMs);

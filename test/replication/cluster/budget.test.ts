@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { RateBudget, type RateBudgetOptions } from '../../../src/replication/index.js';
+import { createLayout, RateBudget, type RateBudgetOptions } from '../../../src/replication/index.js';
+import { newStage } from './stage.js';
 
 /** A clock whose `wait` lets its time pass at once. */
 function newClock() {
@@ -77,4 +78,18 @@ it.each([
 ])('a budget refuses the option %o', (wrong, name) => {
   const { wait, now } = newClock();
   expect(() => new RateBudget({ wait, now, ...wrong } as RateBudgetOptions)).toThrow(name);
+});
+
+it('a budget keeps no timer after the end of its replication, so that the process can exit', async () => {
+  const { east, west, time, pass } = newStage(['east', 'west']);
+  east.create('orders', createLayout({ segments: 1, buckets: 1, nowMs: 1 }));
+  west.create('orders', createLayout({ segments: 2, buckets: 1, nowMs: 1 }));
+  const batch = Array.from({ length: 100 }, (_, i) => `key${i}`).join(',');
+  for (let i = 0; i < 5; i++) east.produce('orders', batch);
+  east.start({ budget: new RateBudget({ messagesPerSecond: 1, wait: time.wait, now: () => time.nowMs }) });
+  await pass(2_000);
+  expect(east.peerStatus('west')?.throttledMs).toBeGreaterThan(0);
+  east.stop();
+  await pass(500);
+  expect(time.nextAtMs).toBeUndefined();
 });
