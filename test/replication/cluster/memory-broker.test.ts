@@ -33,6 +33,25 @@ it('a transaction of a broker in memory shows nothing before its commit, and lea
   expect(await stored()).toEqual([[], undefined]);
 });
 
+it('a log of a broker in memory never shows the batches of a transaction that has thrown', async () => {
+  const broker = await brokerWithOrders();
+  const limit = { maxBatches: 10, maxBytes: 1_000 };
+  async function expectValues(values: readonly string[]): Promise<void> {
+    const { batches } = await broker.store.topic('orders').read(0, undefined, limit);
+    expect(batches.map(({ data }) => data[0]?.value)).toEqual(values);
+    expect(broker.messages('orders').map(({ value }) => value)).toEqual(values);
+  }
+  await broker.produce('orders', [{ key: 'ben', value: 'ordered' }]);
+  const failing = broker.store.transaction('orders', async (topic) => {
+    await topic.append(0, [[{ key: 'ben', value: 'cancelled' }]], 'west');
+    throw new Error('the work fails');
+  });
+  await expect(failing).rejects.toThrow('the work fails');
+  await expectValues(['ordered']);
+  await broker.produce('orders', [{ key: 'ben', value: 'paid' }]);
+  await expectValues(['ordered', 'paid']);
+});
+
 it('a broker in memory refuses a missing topic and an invalid message, and stores nothing', async () => {
   const broker = await brokerWithOrders();
   const valid = { key: 'ben', value: 'ordered' };

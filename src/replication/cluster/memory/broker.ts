@@ -80,7 +80,7 @@ export class MemoryBroker {
     const topic = this.#store.committed(name);
     // A layout lists parents before their children.
     return [...existingLayout(name, topic).segments.keys()].flatMap((segmentId) =>
-      topic.logOf(segmentId).flatMap(({ data }) => data.map(({ key, value }) => ({ segmentId, key, value }))),
+      topic.batchesOf(segmentId).flatMap(({ data }) => data.map(({ key, value }) => ({ segmentId, key, value }))),
     );
   }
 }

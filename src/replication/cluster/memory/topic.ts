@@ -6,10 +6,15 @@ import type { Now } from '../options.js';
 import type { ReadLimit, SegmentRead, TopicFacts, TopicWrites } from '../store.js';
 import { type MemoryBatch, stampOf } from './format.js';
 
+/** A draft shares the list and appends to it, so that a write copies no log. Only the first `length` batches belong to this log. */
+interface Log {
+  readonly list: StoredBatch<MemoryBatch>[];
+  readonly length: number;
+}
+
 export class TopicInMemory implements TopicWrites<MemoryBatch> {
   #facts: TopicFacts = { exists: false, generation: 0 };
-  /** A log is replaced and never changed, so a draft can share it. */
-  #logs = new Map<number, readonly StoredBatch<MemoryBatch>[]>();
+  #logs = new Map<number, Log>();
   #records = new Map<string, string>();
 
   constructor(private readonly now: Now) {}
@@ -28,16 +33,19 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
     return draft;
   }
 
-  logOf(segmentId: number): readonly StoredBatch<MemoryBatch>[] {
-    return this.#logs.get(segmentId) ?? [];
+  batchesOf(segmentId: number): StoredBatch<MemoryBatch>[] {
+    const { list, length } = this.#logOf(segmentId);
+    return list.slice(0, length);
   }
 
   add(segmentId: number, batches: readonly MemoryBatch[], isCopy: boolean): void {
-    const log = [...this.logOf(segmentId)];
+    const { list, length } = this.#logOf(segmentId);
+    // This removes the batches of a transaction that has thrown.
+    list.length = length;
     for (const data of batches) {
-      log.push({ position: nextPosition(log.at(-1)?.position, this.now()), data, isCopy, stamp: stampOf(data) });
+      list.push({ position: nextPosition(list.at(-1)?.position, this.now()), data, isCopy, stamp: stampOf(data) });
     }
-    this.#logs.set(segmentId, log);
+    this.#logs.set(segmentId, { list, length: list.length });
   }
 
   async facts(): Promise<TopicFacts> {
@@ -49,10 +57,10 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
     after: SourcePosition | undefined,
     limit: ReadLimit,
   ): Promise<SegmentRead<MemoryBatch>> {
-    const log = this.logOf(segmentId);
+    const { list, length } = this.#logOf(segmentId);
     const start =
-      after === undefined ? 0 : log.findLastIndex(({ position }) => comparePositions(position, after) <= 0) + 1;
-    return { batches: log.slice(start, start + limit.maxBatches), deletedUpTo: undefined };
+      after === undefined ? 0 : list.findLastIndex(({ position }) => comparePositions(position, after) <= 0) + 1;
+    return { batches: list.slice(start, Math.min(length, start + limit.maxBatches)), deletedUpTo: undefined };
   }
 
   async append(segmentId: number, batches: readonly MemoryBatch[]): Promise<void> {
@@ -85,5 +93,9 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
 
   async deleteSegment(segmentId: number): Promise<void> {
     this.#logs.delete(segmentId);
+  }
+
+  #logOf(segmentId: number): Log {
+    return this.#logs.get(segmentId) ?? { list: [], length: 0 };
   }
 }
