@@ -280,6 +280,25 @@ describe('the failures of a link', () => {
     expect(stage.store.data('t')).toHaveLength(1_060);
   });
 
+  it('a late response to an earlier slice leaves a held job in its line', async () => {
+    const stage = linked();
+    const { copy } = stage.topic('t');
+    // The first slice is sent twice. Its first response comes while the link holds the second slice, and asks whether the topic is free.
+    const responseMs = [5_000, 0, 60_000];
+    stage.transport = async (request) => {
+      const isQuestion = jobsOf(request).some(({ kind }) => kind === 'describe');
+      if (isQuestion && responseMs.length === 0) await stage.time.wait(1_900);
+      const response = await stage.receive(request);
+      if (request.batches.length > 0) await stage.time.wait(responseMs.shift() ?? 0);
+      return response;
+    };
+    const batches = filler(3, 20_000);
+    let isCopied = false;
+    void copy(batches).then(() => (isCopied = true));
+    await stage.pass(20_000);
+    expect([isCopied, stage.store.data('t')]).toEqual([true, batches]);
+  });
+
   it('a batch that the transport cannot carry fails only its own call, and then travels alone', async () => {
     const stage = linked();
     stage.transport = (request) => {
