@@ -59,6 +59,8 @@ export class SpanLane<Item, Whole extends Iterable<Item>> {
   readonly #parts = new Fifo<Part<Whole | readonly Item[]>>();
   /** How many of the first parts are sent since the last rewind: 0 to their number. */
   #sent = 0;
+  /** The sum of the other parts. Adding them up for each new read would take quadratic time. */
+  #unsentBytes = 0;
   /** The number of offers without an answer. While it is not 0, the lane does not rewind. */
   #inFlight = 0;
   /** The limit of `inFlight`: 1 to `FULL_DEPTH`. It falls at a gap, and rises with each confirmation. */
@@ -108,11 +110,13 @@ export class SpanLane<Item, Whole extends Iterable<Item>> {
 
   add(part: Part<Whole | readonly Item[]>): void {
     this.#parts.push(part);
+    this.#unsentBytes += part.bytes;
   }
 
   /** Lets each part that the lane has now count as its whole read. */
   countWholeReads(): void {
     for (const part of this.#parts.takeAll()) this.#parts.push({ ...part, bytes: part.read.bytes });
+    this.#countUnsent();
   }
 
   /** Takes the next span that may be sent now. Reads that are not divided stay verbatim, unless offers overtake each other. */
@@ -121,6 +125,7 @@ export class SpanLane<Item, Whole extends Iterable<Item>> {
     if (this.#state === 'rewinding' && this.#inFlight === 0) {
       this.#state = 'sending';
       this.#sent = 0;
+      this.#countUnsent();
     }
     const start = this.#sent;
     const first = parts.at(start);
@@ -130,12 +135,13 @@ export class SpanLane<Item, Whole extends Iterable<Item>> {
     const isOvertaking = this.#sinceGap < this.#joinFor;
     // A failed offer is repeated at the size of one read, because the store may have found it too large.
     if ((isOvertaking || isDivided) && this.#failures === 0) {
+      // An offer that is not full waits for more reads, or for answers.
+      const isFull = end < parts.size && this.#unsentBytes > maxJoinedBytes;
+      if (!isFull && this.#inFlight >= (isOvertaking ? 1 : SMALL_OFFERS)) return undefined;
       for (let { bytes } = first; end < parts.size; end++) {
         bytes += parts.at(end)?.bytes ?? 0;
         if (bytes > maxJoinedBytes) break;
       }
-      // An offer that is not full waits for more reads, or for answers.
-      if (end === parts.size && this.#inFlight >= (isOvertaking ? 1 : SMALL_OFFERS)) return undefined;
     }
     const joined: Item[] = [];
     let bytes = 0;
@@ -146,6 +152,7 @@ export class SpanLane<Item, Whole extends Iterable<Item>> {
       if (end > start + 1) for (const record of part.records) joined.push(record);
     }
     this.#sent = end;
+    this.#unsentBytes -= bytes;
     this.#inFlight++;
     return {
       // The reads between two parts had no record for this segment, so the span includes them.
@@ -191,6 +198,11 @@ export class SpanLane<Item, Whole extends Iterable<Item>> {
 
   resume(): void {
     this.#state = 'rewinding';
+  }
+
+  #countUnsent(): void {
+    const unsent = this.#parts.slice(this.#sent, this.#parts.size);
+    this.#unsentBytes = unsent.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   #slowDown(): void {
