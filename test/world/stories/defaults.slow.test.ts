@@ -202,6 +202,31 @@ describe('a topic that a pattern selects, and that the destination lacks', () =>
   });
 });
 
+describe('a topic that a pattern selects, and that is deleted on all clusters', () => {
+  story('it is no longer missing on a destination that never had it', async (a, _, program) => {
+    a.create();
+    await program.start({ [PATTERN]: {} });
+    expect(program.problems).toMatchObject([{ code: 'topicUnusable' }]);
+    a.broker.controller.delete(TOPIC, true);
+    await wait(300);
+    expect(program.problems).toEqual([]);
+    a.create();
+    await wait(30);
+    expect(program.problems).toMatchObject([{ code: 'topicUnusable' }]);
+  });
+
+  story('its direction is blocked only while one cluster still has it', async (a, b, program) => {
+    for (const site of [a, b]) site.create();
+    await program.start({ [PATTERN]: {} });
+    a.broker.controller.delete(TOPIC, true);
+    await wait(60);
+    expect(program.problems).toMatchObject([{ code: 'directionBlocked' }, { code: 'sourceUnreadable' }]);
+    b.broker.controller.delete(TOPIC, true);
+    await wait(300);
+    expect(program.problems).toEqual([]);
+  });
+});
+
 describe('the producer name of a copy', () => {
   const namesOn = (site: Site) => [...new Set(site.copies.map(({ producerName }) => producerName))];
 

@@ -199,6 +199,7 @@ export class HealthMonitor {
   }
 
   private directionsOf({ topic: name, directions }: SupervisedTopicStatus): readonly DirectionFacts[] {
+    if (this.topics.isDeleted(name)) return [];
     const topic = this.topics.get(name);
     return (topic?.wantedDirections() ?? []).map(({ from, to, source }) => {
       const place = { topic: name, from, to };

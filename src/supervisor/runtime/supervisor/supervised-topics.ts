@@ -187,6 +187,13 @@ export class SupervisedTopics {
     if (!this.table.rows.has(topic) && !this.context.stopping.aborted) this.context.emit({ type: 'forgotten', topic });
   }
 
+  /** True if a topic of a pattern is deleted on all clusters, and is open only for `keepDeletedMs`. It has no problems. */
+  isDeleted(topic: string): boolean {
+    const clusters = this.table.rows.get(topic)?.plan.clusters ?? [];
+    const isRemoved = (cluster: string) => this.removals.has(`${cluster} ${topic}`);
+    return clusters.length > 0 && clusters.every(isRemoved) && !this.isNamed(topic);
+  }
+
   private isNamed(topic: string): boolean {
     return this.current.topics.has(topic) && !isPattern(topic);
   }
@@ -212,7 +219,7 @@ export class SupervisedTopics {
   private missing(name: string): readonly Obstacle[] {
     const { directions, createTopics } = settingsFor(this.current, name);
     const isNamed = this.isNamed(name);
-    if (createTopics && !this.creation.isDone(name)) return [];
+    if (this.isDeleted(name) || (createTopics && !this.creation.isDone(name))) return [];
     const expected = isNamed
       ? directions.flat()
       : directions.filter(([from]) => this.table.has(name, from)).map(([, to]) => to);
