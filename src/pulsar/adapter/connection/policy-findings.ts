@@ -33,7 +33,7 @@ export function policyFindings(rules: NamespaceRules, use: NamespaceUse): readon
   const isSource = use.topics.some(({ destinations }) => destinations > 0);
   return [
     ...refusals(rules),
-    ...expiry(rules, isSource),
+    ...expiry(rules, isSource, use.sources.length > 0),
     ...slots(rules, use.topics),
     ...rates(rules, isSource, use.sources.length > 0),
     ...(use.sources.length > 0 ? copies(rules, use.sources) : []),
@@ -71,26 +71,34 @@ function* hiding({ entryFilters, isMigrated }: HidingRules): Iterable<Note> {
   }
 }
 
-function* expiry(rules: NamespaceRules, isSource: boolean): Iterable<Note> {
+const OLD_COPIES =
+  'A copy keeps its publish time, so an old one expires at once, and a crash of isthmus can then store it twice. Set a retention that outlasts an outage';
+const IDLE_SUBSCRIPTIONS =
+  'A subscription that is neither consumed nor synced fills it with copies, also one that createTopics has created';
+
+function* expiry(rules: NamespaceRules, isSource: boolean, isDestination: boolean): Iterable<Note> {
   const { messageTtlSeconds, subscriptionExpirationMinutes, backlogQuotas } = rules;
   const result = isSource
     ? 'messages are lost, and reported, if replication stands still for longer'
     : 'after a crash, isthmus must start again within that time, or the direction needs a reset';
-  if (isSet(messageTtlSeconds)) yield limits(`messages expire after ${messageTtlSeconds} s`, result);
+  if (isSet(messageTtlSeconds)) {
+    yield limits(`messages expire after ${messageTtlSeconds} s`, isDestination ? `${result}. ${OLD_COPIES}` : result);
+  }
   if (isSet(subscriptionExpirationMinutes)) {
     yield limits(`unused subscriptions expire after ${subscriptionExpirationMinutes} min`, result);
   }
-  for (const quota of backlogQuotas) yield quotaNote(quota, isSource);
+  for (const quota of backlogQuotas) yield quotaNote(quota, isSource, isDestination);
 }
 
-function quotaNote({ bytes, seconds, policy }: BacklogQuota, isSource: boolean): Note {
+function quotaNote({ bytes, seconds, policy }: BacklogQuota, isSource: boolean, isDestination: boolean): Note {
   if (policy === EVICTION)
     return limits(`a full backlog loses its oldest entries (${policy})`, 'use a policy that blocks producers');
+  const size = isSource
+    ? 'the quota must hold what applications write while replication stands still'
+    : 'the quota must hold two minutes of the traffic of a topic, and what is written while a crashed isthmus is down';
   return limits(
     `producers are blocked when a backlog reaches ${bytes > 0 ? `${bytes} bytes` : `${seconds} s`} (${policy})`,
-    isSource
-      ? 'the quota must hold what applications write while replication stands still'
-      : 'the quota must hold two minutes of the traffic of a topic, and what is written while a crashed isthmus is down',
+    isDestination ? `${size}. ${IDLE_SUBSCRIPTIONS}` : size,
   );
 }
 

@@ -62,7 +62,7 @@ export function* lossConditions(direction: DirectionFacts, nowMs: number): Itera
 function refillAdvice(place: StoppedPlace): Remedy {
   const { from, to } = place;
   return {
-    remedy: `if ${to} is to stay without them, accept the loss, or delete the topic on ${from} too and create it again. To send again what ${from} still has, which then arrives after later messages`,
+    remedy: `if ${to} is to stay without them, accept the loss, or delete the topic on ${from} too and create it again. To send again the messages that were published on ${from} and are still there, which then arrive after later ones`,
     command: [...commandFor('reset', place), '--from', 'earliest'],
   };
 }

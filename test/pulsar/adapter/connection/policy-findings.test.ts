@@ -47,6 +47,21 @@ it.each<Values>([
   expect([findings(policy).length, findings(policy, {}, policy).length]).toEqual([1, 0]);
 });
 
+it.each<[Values, RegExp]>([
+  [{ message_ttl_in_seconds: 60 }, /an old one expires at once/],
+  [
+    { backlog_quota_map: { destination_storage: { limitSize: 1_000, policy: 'producer_request_hold' } } },
+    /neither consumed nor synced/,
+  ],
+])('the advice on %j says what it does to copies, also if the destination is a source too', (policy, text) => {
+  const mentionsCopies = (sources: number, destinations: number) => {
+    const topics = [{ sources, destinations, subscriptions: 0 }];
+    const use = { topics, sources: Array.from({ length: sources }, () => undefined) };
+    return policyFindings(rulesOf(policy, BROKER), use).map(({ remedy = '' }) => text.test(remedy));
+  };
+  expect([mentionsCopies(1, 0), mentionsCopies(1, 1), mentionsCopies(0, 1)]).toEqual([[true], [true], [false]]);
+});
+
 it('a limit on subscriptions must hold those of isthmus and those that the topic has already', () => {
   const topics = [BOTH_WAYS, { sources: 0, destinations: 2, subscriptions: 3 }];
   const severityAt = (limit: number) =>
