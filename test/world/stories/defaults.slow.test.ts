@@ -291,6 +291,18 @@ describe('the producer name of a copy', () => {
     expect(await program.findings('defaultChanged', { [TOPIC]: {} })).toMatchObject([{ place: { cluster: 'b' } }]);
   });
 
+  story('a copy keeps the other name while the request for the setting fails', async (a, b, program) => {
+    b.set({ deduplication: true });
+    for (const site of [a, b]) site.create();
+    await program.start({ [TOPIC]: {} });
+    failRequests(b.broker, (path) => path.includes('namespaces/'), 500);
+    for (let round = 0; round < 3; round++) {
+      a.send(1);
+      await wait(65);
+    }
+    expect([b.copied, namesOn(b)]).toEqual([3, ['shop@a']]);
+  });
+
   story('a move keeps the name', async (a, b, program) => {
     b.set({ deduplication: true });
     a.broker.createClassic(TOPIC, 0);

@@ -95,6 +95,19 @@ it('verify cannot tell if the destination may have deleted the copies', () =>
     ]);
   }));
 
+it('the command that verify suggests gives a verdict', () =>
+  onStage({ retaining: ['a'] }, async (stage) => {
+    await stage.write('a', 3);
+    stage.roll('b');
+    await pass(5_000);
+    await stage.write('a', 1);
+    await pass(30_000);
+    await stage.write('a', 2);
+    await pass(30_000);
+    const suggested = / --last \d+s$/.exec(String((await verified(stage)).at(-1)))?.[0];
+    expect((await verified(stage, ` --to b${suggested}`))[0]).toBe(0);
+  }));
+
 it('a copy whose original is deleted proves that the destination has deleted no later copy', () =>
   onStage({ ...CONSUMER, retaining: ['b'] }, async (stage) => {
     await stage.write('a', 3);
