@@ -202,6 +202,31 @@ describe('a topic that a pattern selects, and that the destination lacks', () =>
   });
 });
 
+describe('a topic that a pattern selects, and that is deleted on all clusters', () => {
+  story('it is no longer missing on a destination that never had it', async (a, _, program) => {
+    a.create();
+    await program.start({ [PATTERN]: {} });
+    expect(program.problems).toMatchObject([{ code: 'topicUnusable' }]);
+    a.broker.controller.delete(TOPIC, true);
+    await wait(300);
+    expect(program.problems).toEqual([]);
+    a.create();
+    await wait(30);
+    expect(program.problems).toMatchObject([{ code: 'topicUnusable' }]);
+  });
+
+  story('its direction is blocked only while one cluster still has it', async (a, b, program) => {
+    for (const site of [a, b]) site.create();
+    await program.start({ [PATTERN]: {} });
+    a.broker.controller.delete(TOPIC, true);
+    await wait(60);
+    expect(program.problems).toMatchObject([{ code: 'directionBlocked' }, { code: 'sourceUnreadable' }]);
+    b.broker.controller.delete(TOPIC, true);
+    await wait(300);
+    expect(program.problems).toEqual([]);
+  });
+});
+
 describe('the producer name of a copy', () => {
   const namesOn = (site: Site) => [...new Set(site.copies.map(({ producerName }) => producerName))];
 
@@ -264,6 +289,18 @@ describe('the producer name of a copy', () => {
     await program.start({ [TOPIC]: {} });
     expect(namesOn(b)).toEqual(['shop@a']);
     expect(await program.findings('defaultChanged', { [TOPIC]: {} })).toMatchObject([{ place: { cluster: 'b' } }]);
+  });
+
+  story('a copy keeps the other name while the request for the setting fails', async (a, b, program) => {
+    b.set({ deduplication: true });
+    for (const site of [a, b]) site.create();
+    await program.start({ [TOPIC]: {} });
+    failRequests(b.broker, (path) => path.includes('namespaces/'), 500);
+    for (let round = 0; round < 3; round++) {
+      a.send(1);
+      await wait(65);
+    }
+    expect([b.copied, namesOn(b)]).toEqual([3, ['shop@a']]);
   });
 
   story('a move keeps the name', async (a, b, program) => {
