@@ -115,6 +115,8 @@ export class SimulatedDirection {
       cluster: from.name,
       layouts: (signal) => this.layoutsOf(from, signal),
       read: (segmentId, after, { signal }) => this.read(segmentId, after, signal),
+      // Without this method, each check would be a further slow read, which can also take the omission that is meant for a copy.
+      holds: async (segmentId, evidence) => from.segments.get(segmentId)?.holds(evidence) ?? true,
       lastPosition: async (segmentId) => from.segments.get(segmentId)?.entries.at(-1)?.position,
       acknowledged: async (segmentId) => acknowledged.get(segmentId),
       acknowledge: async (segmentId, position) => void acknowledged.set(segmentId, position),

@@ -1,6 +1,13 @@
 /** A simulated segment with the state of one subscription: any message can be acknowledged, and markers count as backlog. */
 
-import { comparePositions, LAST_ID, type SourcePosition } from '../../../../src/modules/entry/index.js';
+import {
+  comparePositions,
+  hasReached,
+  isSameEntry,
+  LAST_ID,
+  type SourcePosition,
+} from '../../../../src/modules/entry/index.js';
+import { type Evidence, entryChecksum } from '../../../../src/supervisor/core/replication/index.js';
 import { ackSetOf } from '../../../../src/supervisor/core/subscriptions/index.js';
 import type { DeliveredEntry, StoredEntry } from '../../../../src/supervisor/ports/index.js';
 
@@ -70,6 +77,13 @@ export class SimulatedSegment {
   countUpTo(position: SourcePosition | undefined): number {
     if (position === undefined) return 0;
     return this.entries.findLastIndex((entry) => comparePositions(entry.position, position) <= 0) + 1;
+  }
+
+  /** See `EntrySource.holds`. */
+  holds({ position, checksum }: Evidence): boolean {
+    if (checksum === undefined) return hasReached(this.end, position);
+    const entry = this.entries.find((one) => isSameEntry(one.position, position));
+    return entry !== undefined && entryChecksum(entry.bytes) === checksum;
   }
 
   /** The broker acknowledges the markers that it passes while it delivers the first `count` entries. */
