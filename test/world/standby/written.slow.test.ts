@@ -58,6 +58,26 @@ it('a switch with swapped clusters takes nothing from the named active cluster a
   expect(events).toContain('wrongArgument');
 });
 
+it.each([
+  ['skipWhileConsuming', 'look'],
+  ['look', 'skipWhileConsuming'],
+  ['consumeSome', 'skipWhileConsuming'],
+])(
+  'after %s and %s on a standby, a switch with swapped clusters takes nothing from an application that has lost its subscription',
+  async (first, second) => {
+    const events = await eventsOf(
+      { isPrepared: true, active: undefined },
+      [0, 'stopApplication', 120],
+      [1, 'traffic', 10],
+      [15, first, 4, 'b'],
+      [25, second, 4, 'b'],
+      [35, 'deleteOriginal', 80, 'a', 2],
+      [50, 'wrongArgument', 0, 'b'],
+    );
+    expect(events).toContain('wrongArgument');
+  },
+);
+
 it('a mirror follows a skip until the application that has moved there acknowledges', async () => {
   const events = await eventsOf(
     {},

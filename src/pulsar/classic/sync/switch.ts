@@ -81,12 +81,15 @@ async function trySwitch(
   };
 }
 
-/** Without a stored role, only the cluster that alone has the subscription can count as active, as it does for the follower. */
+/**
+ * Without a stored role, the source counts as active only if `to` lacks the subscription, and the setting or an acknowledgement of a
+ * consumer confirms the source, as for the follower. A consumer that has only looked does not show where the application runs.
+ */
 function isFromActive({ from, to, name, stored, options }: Attempt): boolean | undefined {
   const isActive = isActiveSource(from.cluster, { stored: stored?.active, setting: options.active });
   if (isActive !== undefined) return isActive;
-  const isVisited = from.of(name).facts().consumers !== 'none';
-  return (!to.of(name).exists && (options.active !== undefined || isVisited)) || undefined;
+  const isConfirmed = options.active !== undefined || isUsed(from.of(name).facts());
+  return (!to.of(name).exists && isConfirmed) || undefined;
 }
 
 /** The old cluster comes first. Otherwise a follower could take its last acknowledgements for consumers that have come back. */
