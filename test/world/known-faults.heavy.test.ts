@@ -33,7 +33,17 @@ const WORLDS: Readonly<Record<KnownFault, () => Promise<Outcome>>> = {
         at(25, 'overload', 'a', { ms: 45_000, trigger: 'getLastMessageId' }),
       ],
     }),
-  unrecordedMirror: () => runStandbySeed(1270105010),
+  unrecordedMirror: () =>
+    runStandbyWorld({
+      seed: 25,
+      // The standby has the subscription already, so isthmus stores no role before the resync.
+      mix: {
+        ...STANDBY,
+        isPrepared: true,
+        lastAct: { makesFirstMirror: true, change: 'removed', policy: 'producer_exception', fill: 1.2 },
+      },
+      happenings: [],
+    }),
   deletedBeforeUnnamed: () => runStandbySeed(1630100003),
   deletedAfterForgotten: () => runStandbySeed(1630101163),
   sameCount: () => runStandbySeed(1630102079),

@@ -52,6 +52,7 @@ async function live(world: World, { mix, happenings }: Plan): Promise<void> {
   for (const broker of world.brokers) world.setPolicies(broker, NO_LIMITS);
   await until(() => loop.nowMs >= world.flowsAtMs && operator.running === 0);
   if (world.violations.size > 0) return;
+  if (mix.lastAct?.makesFirstMirror) return runLastAct(world, mix.lastAct, second, () => tick(world));
   const moveTo = (cluster: string) => {
     for (const application of applications) {
       application.comesBack = false;

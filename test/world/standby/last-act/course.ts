@@ -26,10 +26,19 @@ const JOB_FILL = 0.85;
 type Tick = () => Promise<readonly SupervisorStatus[]>;
 
 export async function runLastAct(world: World, act: LastAct, second: SecondInstallation | undefined, tick: Tick) {
+  if (act.makesFirstMirror) await resyncTo(world, 'b', tick);
   if (act.isSwitched) await switchTo(world, 'b', tick);
   const mirrors = mirrorsIn(world, await tick(), BILLING);
   world.count(`last act:${mirrors.length > 0 ? 'begins' : 'has no mirror'}`);
   if (mirrors.length > 0) await new Course(world, act, second, tick, mirrors).run();
+}
+
+/** Returns as soon as a status shows a mirror. */
+async function resyncTo(world: World, cluster: string, tick: Tick): Promise<void> {
+  for (const { topic, home } of world.applications) world.operator.resync(topic, [home.name, cluster], true);
+  for (let second = 0; second < START_SECONDS; second++) {
+    if (mirrorsIn(world, await tick(), BILLING).length > 0) return;
+  }
 }
 
 async function switchTo(world: World, cluster: string, tick: Tick): Promise<void> {

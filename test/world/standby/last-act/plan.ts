@@ -26,6 +26,8 @@ export interface LastAct {
   readonly fill: number;
   /** If true, the first installation gets a token that may not read the policy. */
   readonly hasLeastToken?: boolean;
+  /** If true, the act begins with a resync of `b`, before any consumer has visited that cluster. No seed draws this. */
+  readonly makesFirstMirror?: boolean;
   /** If true, the operator first switches the application to `b`. */
   readonly isSwitched?: boolean;
   readonly second?: SecondPlan | undefined;
