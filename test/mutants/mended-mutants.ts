@@ -650,4 +650,12 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'world/standby/written.slow.test.ts',
     title: 'swapped clusters takes nothing',
   },
+  {
+    what: 'mended: a consumer that has only looked makes the source of a first switch the active cluster',
+    file: 'pulsar/classic/sync/switch.ts',
+    from: 'options.active !== undefined || isUsed(from.of(name).facts())',
+    to: "options.active !== undefined || from.of(name).facts().consumers !== 'none'",
+    test: 'world/standby/written.slow.test.ts',
+    title: 'has lost its subscription',
+  },
 ];
