@@ -349,7 +349,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'mended: a first switch trusts a subscription without a trace of consumers',
     file: 'pulsar/classic/sync/switch.ts',
-    from: "from.of(name).facts().consumers !== 'none'",
+    from: 'isUsed(from.of(name).facts())',
     to: 'true',
     test: 'pulsar/classic/sync/standby-mended.slow.test.ts',
     title: 'an unused subscription',
@@ -657,5 +657,13 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     to: "options.active !== undefined || from.of(name).facts().consumers !== 'none'",
     test: 'world/standby/written.slow.test.ts',
     title: 'has lost its subscription',
+  },
+  {
+    what: 'mended: a follower forgets the roles that it has written before it has read them back',
+    file: 'supervisor/runtime/subscriptions/failover/role-watch.ts',
+    from: 'isUnstored: outdated.length > 0',
+    to: 'isUnstored: false',
+    test: 'world/scalable-standby.slow.test.ts',
+    title: 'another writer overwrites its first roles',
   },
 ];

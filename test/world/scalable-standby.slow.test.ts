@@ -63,6 +63,22 @@ describe.each([{}, ACTIVE])('with the settings %j', (settings) => {
   );
 });
 
+it('a subscription that isthmus has created becomes a mirror, although another writer overwrites its first roles', () =>
+  onModels({ east: {}, west: {} }, async (brokers) => {
+    const stage = stageOf(brokers, { isPrepared: false });
+    const { east, west, lines } = stage;
+    const started = stage.start(ACTIVE);
+    while (lines()?.[0]?.state !== 'mirror' || west.backlog() === undefined) await wait(0.01);
+    await wait(0.1);
+    // The follower of a third cluster has read the roles before they were stored.
+    await stage.store({});
+    await started;
+    await east.send(10);
+    await east.consume(10);
+    await wait();
+    expect([lines()?.[0]?.state, west.backlog()]).toEqual(['mirror', 0]);
+  }));
+
 describe('a subscription that the standby has already', () => {
   story(
     'needs a confirmation for a switch with swapped clusters after a drill',

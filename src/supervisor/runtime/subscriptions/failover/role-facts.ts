@@ -26,7 +26,10 @@ export interface RoleSurvey {
   readonly lacking: readonly string[];
   /** Why a cluster could not be read. */
   readonly errors: ReadonlyMap<string, unknown>;
-  /** True if no cluster may have `roles` yet. The next survey keeps them, because the consumers that caused a stop may have left. */
+  /**
+   * True until `roles` were read back. The next survey keeps them, because nothing else shows that isthmus has created a
+   * subscription, and the consumers that caused a stop may have left.
+   */
   readonly isUnstored?: boolean;
 }
 

@@ -165,7 +165,8 @@ export class RoleWatch {
     this.allows = { advance: false, failover: isMirror && this.allows.failover };
     this.noteStatus(roles, decision.active, verdict);
     await allEnded(outdated.map(([port]) => storeRoles(port, subscription, roles)));
-    this.survey = { ...survey, roles };
+    // The follower of another direction may overwrite these copies at the same moment, so only a later reading shows that they last.
+    this.survey = { ...survey, roles, isUnstored: outdated.length > 0 };
     const failed = [from, to].filter((name) => errors.has(name));
     this.allows = { advance: isMirror && failed.length === 0, failover: isMirror };
     return {
