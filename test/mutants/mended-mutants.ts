@@ -666,4 +666,12 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'world/scalable-standby.slow.test.ts',
     title: 'another writer overwrites its first roles',
   },
+  {
+    what: 'mended: only a later decision stores that isthmus has created a subscription',
+    file: 'supervisor/runtime/subscriptions/failover/role-watch.ts',
+    from: 'await orUndefined(() => noteCreated(standby, subscription));',
+    to: '',
+    test: 'world/scalable-standby.slow.test.ts',
+    title: 'the process stops right after the creation',
+  },
 ];

@@ -79,6 +79,21 @@ it('a subscription that isthmus has created becomes a mirror, although another w
     expect([lines()?.[0]?.state, west.backlog()]).toEqual(['mirror', 0]);
   }));
 
+it('a subscription that isthmus has created becomes a mirror, although the process stops right after the creation', () =>
+  onModels({ east: {}, west: {} }, async (brokers) => {
+    const stage = stageOf(brokers, { isPrepared: false });
+    const { east, west, lines } = stage;
+    const started = stage.start(ACTIVE);
+    while (west.backlog() === undefined) await wait(0.001);
+    await stage.stop();
+    await started;
+    await stage.start(ACTIVE);
+    await east.send(10);
+    await east.consume(10);
+    await wait();
+    expect([lines()?.[0]?.state, west.backlog()]).toEqual(['mirror', 0]);
+  }));
+
 describe('a subscription that the standby has already', () => {
   story(
     'needs a confirmation for a switch with swapped clusters after a drill',

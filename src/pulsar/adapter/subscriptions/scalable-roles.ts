@@ -32,11 +32,11 @@ export function scalableRoles(
     write: (subscription, roles) => state.writeRoles(topic, subscription, roles),
     typeOf: async (subscription) => (await statisticsOf({ ...options, subscription })).type,
     async create(subscription, type) {
+      return createSubscription({ ...options, subscription }, type, (await limits()).backlogQuota);
+    },
+    coverSealed(subscription) {
       const created = { ...options, subscription };
-      if (!(await createSubscription(created, type, (await limits()).backlogQuota))) return false;
-      // The first advance of the mirror covers the sealed segments too, so a failure here only delays that.
-      await orUndefined(() => coverSealed(created).finally(() => touch(created)));
-      return true;
+      return coverSealed(created).finally(() => touch(created));
     },
     async rewind(subscription) {
       const answer = await options.admin.rewindSubscription(topic, subscription);

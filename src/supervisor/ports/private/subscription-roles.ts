@@ -16,6 +16,8 @@ export interface SubscriptionRoles {
   typeOf?(subscription: string): Promise<string>;
   /** Creates a subscription before all messages that the cluster has. Returns false if the name is taken, and changes nothing then. */
   create?(subscription: string, type: string | undefined): Promise<boolean>;
+  /** Extends a new subscription to the sealed segments, if `create` leaves those out. That can take seconds. */
+  coverSealed?(subscription: string): Promise<void>;
   /** Makes all messages that the cluster still has unacknowledged. */
   rewind(subscription: string): Promise<void>;
   /**

@@ -19,7 +19,7 @@ import {
 } from '../../../core/subscriptions/index.js';
 import type { SubscriptionCluster } from '../../../ports/index.js';
 import { clusterOf } from '../arrival.js';
-import { isSameRoles, loadRoles, readConsumerReport, storeRoles } from '../stored-roles.js';
+import { isSameRoles, loadRoles, noteCreated, readConsumerReport, storeRoles } from '../stored-roles.js';
 import { BacklogGauge, type GaugeOptions } from './backlog-gauge.js';
 import { type RoleSurvey, surveyRoles } from './role-facts.js';
 
@@ -135,9 +135,13 @@ export class RoleWatch {
     const type = await source.roles?.typeOf?.(subscription);
     this.options.signal.throwIfAborted();
     if ((await standby.roles?.create?.(subscription, type)) !== true) return false;
-    // The next decision stores this, and so does a later one if the standby fails now.
+    // If the write below fails, a later decision stores this.
     const roles = joinRoles(this.survey?.roles ?? NO_ROLES, { ...NO_ROLES, created: [standby.cluster] });
     this.survey &&= { ...this.survey, roles, isUnstored: true };
+    // This comes first, also during a stop. Without it, the next process would take the subscription for that of an application.
+    await orUndefined(() => noteCreated(standby, subscription));
+    // The first advance of the mirror covers the sealed segments too, so a failure here only delays that.
+    await orUndefined(async () => standby.roles?.coverSealed?.(subscription));
     return true;
   }
 
