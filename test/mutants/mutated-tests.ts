@@ -33,6 +33,8 @@ export async function startTestRunner() {
     watch: false,
     // The projects of the configuration would not get the plugin.
     config: false as const,
+    // The cache knows a file by its text on the disk, so it would return the source without the change.
+    fsModuleCache: false,
     setupFiles: ['test/support/fixed-seed.ts'],
     testTimeout: 120_000,
     // The files of one run share a process. Each run gets a new one.
