@@ -40,6 +40,23 @@ describe('a backlog of 100 MB over a round trip of 100 ms, which takes 4 s with 
     expect(route.batchBytes).toBe(100_000_000);
   });
 
+  it('lets the backlog of a second topic fill the link at once', async () => {
+    const { east, west, route, pass, msUntilCopied } = withBacklog(batches);
+    route.delayMs = 50;
+    east.start();
+    await msUntilCopied();
+    await pass(5_000);
+    east.create('returns');
+    for (const batch of batches) east.produce('returns', batch);
+
+    // The first round trip asks for the windows, and the second has the first copies.
+    await pass(190);
+    expect(route.batchBytes - 100_000_000).toBeGreaterThan(10 * MB);
+    await pass(2_000);
+    expect(west.store.data('returns').map(Number)).toEqual(batches.map(Number));
+    expect(route.batchBytes).toBe(200_000_000);
+  });
+
   it('sends little twice to a receiver that cannot let a request wait', async () => {
     const { east, west, route, time, msUntilCopied } = withBacklog([...batches, ...batches]);
     west.stop();

@@ -46,6 +46,7 @@ export interface DestinationEvents {
 /** The link as its destinations see it. */
 export interface Carrier<Data> {
   roundTripMs(): number | undefined;
+  quickBytes(): number;
   /** `create` gets the function that takes the result of the job. */
   submit<Result>(create: (onDone: (result: Result) => void) => Work<Data>): Promise<Result>;
 }
@@ -70,6 +71,10 @@ export class LinkDestination<Data> implements LoopDestination<Data> {
 
   get roundTripMs(): number | undefined {
     return this.carrier.roundTripMs();
+  }
+
+  get quickBytes(): number {
+    return this.carrier.quickBytes();
   }
 
   async describe({ cluster: _, ...request }: DescribeRequest): Promise<readonly DescribedSegment[]> {

@@ -42,6 +42,7 @@ export class PeerLink<Data> {
     this.#checks = new RequestLane(options, this.#gate, noRate, { maxLarge: 1, hasSparePlace: false, fewJobs: 0 });
     this.#carrier = {
       roundTripMs: () => this.#roundTrip.ms,
+      quickBytes: () => this.#copies.quickBytes,
       submit: (create) => this.#submit(this.#copies, create),
     };
   }

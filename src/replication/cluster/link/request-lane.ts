@@ -66,6 +66,10 @@ export class RequestLane<Data> {
     this.#limit = new RequestLimit(options.maxRequestBytes);
   }
 
+  get quickBytes(): number {
+    return this.#limit.quickBytes;
+  }
+
   add(work: Work<Data>): void {
     this.#slowTopics.add(work);
   }

@@ -31,7 +31,7 @@ export class Flights {
   readonly #flights = new Set<Flight>();
   #bytes = 0;
   /** The bytes that may be in flight, in units of the largest request. */
-  #width = LEAST_WIDTH;
+  #width: number;
   /** False after a request that was slow, or was not stored whole. */
   #isInTime = true;
   readonly #crowding: Crowding;
@@ -45,6 +45,7 @@ export class Flights {
     private readonly size: { readonly bytes: number },
   ) {
     this.#crowding = new Crowding(loop.destination);
+    this.#width = Math.max(LEAST_WIDTH, (loop.destination.quickBytes ?? 0) / loop.settings.maxRequestBytes);
   }
 
   get bytes(): number {

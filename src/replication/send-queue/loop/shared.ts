@@ -21,6 +21,8 @@ export interface LoopSource<Data> extends Omit<ReplicationSource<Data>, 'read'> 
 }
 
 export interface Distance {
+  /** The bytes in flight that the way has carried without a delay, also for other segments. A new backlog begins with so many. */
+  readonly quickBytes?: number;
   /** The time of the quickest recent response, if it is known. */
   readonly roundTripMs?: number | undefined;
 }
