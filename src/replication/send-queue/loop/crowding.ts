@@ -6,7 +6,7 @@ import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { Distance } from './shared.js';
 
 /** No usual link takes longer. */
-const LONGEST_TRIP_MS = 500;
+export const LONGEST_TRIP_MS = 500;
 /** After a prompt response, so many more requests may be in flight than were before that request. */
 const GROWTH = 3;
 /** Each try delays some copies, so the pause grows if the requests soon queue up again. */
