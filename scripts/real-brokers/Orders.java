@@ -31,7 +31,8 @@ public final class Orders {
         var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line; (line = lines.readLine()) != null; ) {
             JsonNode call = json.readTree(line);
-            var builder = PulsarClient.builder().serviceUrl(call.get("serviceUrl").asText());
+            // With more I/O threads, the close of a consumer can overtake its acknowledgements.
+            var builder = PulsarClient.builder().serviceUrl(call.get("serviceUrl").asText()).ioThreads(1);
             try (PulsarClient client = builder.enableTransaction(call.has("transaction")).build()) {
                 answers.println(json.writeValueAsString(call.has("subscription") ? consume(client, call) : produce(client, call)));
             } catch (Exception failure) {

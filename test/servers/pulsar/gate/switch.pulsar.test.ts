@@ -1,7 +1,7 @@
 /** `isthmus switch` with Pulsar's own consumers. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ReadSettings } from '../../../../scripts/real-brokers/java-client.js';
-import { FORTH, untilCopied, write } from '../scenario.js';
+import { backlogsOf, FORTH, untilCopied, write } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage } from '../stage.js';
 
 let stage: Stage;
@@ -24,15 +24,22 @@ it('consumers skip no message, and repeat only those of a partly acknowledged ba
     await consumer.close();
     return hashes;
   };
+  const entriesOf = async (name: string) => (await backlogsOf(a, topic, name)).get(0) ?? Number.NaN;
   const names = ['stream', 'queue'];
   const replicator = await stage.replicate(topic, {
     defaults: { ...FORTH.defaults, subscriptions: names, convergeLayouts: false },
   });
   const load = { count: 300, ratePerSecond: 100, batchDelayMs: 300, keys: 6 };
   await write(a, topic, { ...load, count: 70, seed: 0 });
+  const firstEntries = await entriesOf(CHECK);
   await write(a, topic, { ...load, count: 230, seed: 1 });
+  const laterEntries = (await entriesOf(CHECK)) - firstEntries;
   await untilCopied(replicator, 1);
   const before = await Promise.all(names.map((name) => consume(a, name, { count: 77 })));
+  for (const name of names) {
+    const message = `a has the acknowledgements of ${name} for the first 70 messages`;
+    await expect.poll(() => entriesOf(name), { message }).toBeLessThanOrEqual(laterEntries);
+  }
   await replicator.kill();
   expectOk(await b.admin.split(topic, 0));
   await write(a, topic, { ...load, seed: 2 });
@@ -48,6 +55,7 @@ it('consumers skip no message, and repeat only those of a partly acknowledged ba
     expect([after.length, new Set(after).size]).toEqual([count, count]);
     expect(new Set([...(before[i] ?? []), ...after])).toEqual(new Set(all));
     // These brokers have transactions, so the switch cannot trust acknowledgements within a batch.
-    expect(after.filter((hash) => all.slice(0, 70).includes(hash))).toEqual([]);
+    const repeated = after.filter((hash) => all.slice(0, 70).includes(hash));
+    expect(repeated.length, `${output}${replicator.log}`).toBe(0);
   }
 });

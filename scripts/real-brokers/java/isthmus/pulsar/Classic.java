@@ -42,7 +42,7 @@ final class Classic {
     }
 
     private static PulsarClient clientOf(Args args) throws Exception {
-        ClientBuilder builder = PulsarClient.builder().serviceUrl(args.text("serviceUrl"));
+        ClientBuilder builder = PulsarClient.builder().serviceUrl(args.text("serviceUrl")).ioThreads(Clients.IO_THREADS);
         if (args.has("token")) {
             builder.authentication(AuthenticationFactory.token(args.text("token")));
         }

@@ -9,10 +9,17 @@ import org.apache.pulsar.client.api.v5.PulsarClientBuilder;
 import org.apache.pulsar.client.api.v5.PulsarClientException;
 import org.apache.pulsar.client.api.v5.Transaction;
 import org.apache.pulsar.client.api.v5.auth.AuthenticationFactory;
+import org.apache.pulsar.client.api.v5.config.ConnectionPolicy;
 import org.apache.pulsar.client.api.v5.config.TransactionPolicy;
 
 /** The clients of each named cluster, and their transactions. */
 final class Clients {
+    /**
+     * A consumer sends its grouped acknowledgements from any I/O thread. If that is not the thread of its connection, a close can
+     * overtake them, and the broker then drops them without an error.
+     */
+    static final int IO_THREADS = 1;
+
     /** A client for scalable topics, and a classic one that is created at its first use. */
     static final class Client {
         final PulsarClient v5;
@@ -21,7 +28,9 @@ final class Clients {
 
         private Client(Args access) throws PulsarClientException {
             this.access = access;
-            PulsarClientBuilder builder = PulsarClient.builder().serviceUrl(access.text("serviceUrl"));
+            PulsarClientBuilder builder = PulsarClient.builder()
+                    .serviceUrl(access.text("serviceUrl"))
+                    .connectionPolicy(ConnectionPolicy.builder().ioThreads(IO_THREADS).build());
             if (access.has("token")) {
                 builder.authentication(AuthenticationFactory.token(access.text("token")));
             }
