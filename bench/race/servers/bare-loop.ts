@@ -1,5 +1,6 @@
 /** Copies topics with one segment, without isthmus. It has no dedup window, no retry and no stored progress. */
 import type { ClusterStore, Receive, SourcePosition } from 'isthmus/replication';
+import type { Batch } from './batch.js';
 import { format, type Message } from './lean-format.js';
 
 const READ_LIMIT = { maxBatches: 4_096, maxBytes: 2 ** 20 };
@@ -11,9 +12,9 @@ type Header = readonly [topic: string, counts: readonly number[]];
 
 /** Returns a function like `wake`. `segmentsOf` gives the number of equal segments that a topic has on the destination. */
 export function bareSender(
-  store: ClusterStore<Uint8Array>,
+  store: ClusterStore<Batch>,
   from: string,
-  send: Receive<Uint8Array>,
+  send: Receive<Batch>,
   segmentsOf: (topic: string) => number,
 ): (topic: string) => void {
   const loops = new Map<string, () => void>();
@@ -50,9 +51,9 @@ export function bareSender(
 }
 
 /** Returns the batches for each segment. */
-function divide(batches: Uint8Array[], segments: number): Uint8Array[][] {
+function divide(batches: Batch[], segments: number): Batch[][] {
   if (segments === 1) return [batches];
-  const bySegment = Array.from({ length: segments }, (): Uint8Array[] => []);
+  const bySegment = Array.from({ length: segments }, (): Batch[] => []);
   for (const batch of batches) {
     const parts = bySegment.map((): Message[] => []);
     for (const message of format.decode(batch))
@@ -62,7 +63,7 @@ function divide(batches: Uint8Array[], segments: number): Uint8Array[][] {
   return bySegment;
 }
 
-export function bareReceiver(store: ClusterStore<Uint8Array>): Receive<Uint8Array> {
+export function bareReceiver(store: ClusterStore<Batch>): Receive<Batch> {
   return async ({ from, header, batches }) => {
     const [name, counts]: Header = JSON.parse(header);
     await store.transaction(name, async (topic) => {

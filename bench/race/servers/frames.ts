@@ -1,11 +1,12 @@
 /** A frame has an id, a text and batches. Its bytes are four numbers, the size of each batch, the text, and then the batches. */
 import type { Socket } from 'node:net';
-import { joinNeighbours } from './pieces.js';
+import { type Batch, copyBatches } from './batch.js';
+import { returnBuffer, takeBuffer } from './buffer-pool.js';
 
 export interface Frame {
   readonly id: number;
   readonly text: string;
-  readonly batches: readonly Uint8Array[];
+  readonly batches: readonly Batch[];
 }
 
 /** The bytes after the head, the id, the number of batches, and the bytes of the text. */
@@ -15,49 +16,54 @@ const SIZE_BYTES = 4;
 export function writeFrame(socket: Socket, { id, text, batches }: Frame): void {
   const textAt = HEAD_BYTES + SIZE_BYTES * batches.length;
   const textBytes = Buffer.byteLength(text);
-  const start = Buffer.allocUnsafe(textAt + textBytes);
-  let restBytes = start.length - HEAD_BYTES;
-  let at = HEAD_BYTES;
-  for (const { length } of batches) {
-    at = start.writeUInt32LE(length, at);
-    restBytes += length;
-  }
-  for (const [i, number] of [restBytes, id, batches.length, textBytes].entries()) start.writeUInt32LE(number, 4 * i);
-  start.write(text, textAt);
-
-  socket.cork();
-  for (const piece of [start, ...joinNeighbours(batches)]) socket.write(piece);
-  socket.uncork();
+  const bytes = batches.reduce((sum, { length }) => sum + length, textAt + textBytes);
+  const buffer = takeBuffer(bytes);
+  let at = 0;
+  for (const number of [bytes - HEAD_BYTES, id, batches.length, textBytes]) at = buffer.writeUInt32LE(number, at);
+  for (const { length } of batches) at = buffer.writeUInt32LE(length, at);
+  buffer.write(text, textAt);
+  copyBatches(batches, buffer, textAt + textBytes);
+  socket.write(buffer.subarray(0, bytes), () => returnBuffer(buffer));
 }
+
+/** The batches of the frame are valid until the result has resolved. */
+type OnFrame = (frame: Frame) => Promise<void>;
 
 /** Collects each frame in a buffer of its own. A socket can read straight into `space()`. */
 export class FrameReader {
-  readonly #onFrame: (frame: Frame) => void;
+  readonly #onFrame: OnFrame;
   readonly #head = Buffer.alloc(HEAD_BYTES);
   #target: Buffer = this.#head;
   #filled = 0;
+  #wanted = HEAD_BYTES;
 
-  constructor(onFrame: (frame: Frame) => void) {
+  constructor(onFrame: OnFrame) {
     this.#onFrame = onFrame;
   }
 
   space(): Buffer {
-    return this.#target.subarray(this.#filled);
+    return this.#target.subarray(this.#filled, this.#wanted);
   }
 
   /** Call it after this many bytes were written to `space()`. */
   advance(bytes: number): void {
     this.#filled += bytes;
-    if (this.#filled < this.#target.length) return;
+    if (this.#filled < this.#wanted) return;
     const full = this.#target;
     this.#filled = 0;
-    this.#target = full === this.#head ? Buffer.allocUnsafe(full.readUInt32LE(0)) : this.#head;
-    if (full !== this.#head) this.#onFrame(parseFrame(this.#head, full));
+    if (full === this.#head) {
+      this.#wanted = full.readUInt32LE(0);
+      this.#target = takeBuffer(this.#wanted);
+    } else {
+      this.#wanted = HEAD_BYTES;
+      this.#target = this.#head;
+      void this.#onFrame(parseFrame(this.#head, full)).then(() => returnBuffer(full));
+    }
   }
 
   copyFrom(chunk: Buffer): void {
     for (let at = 0; at < chunk.length;) {
-      const bytes = chunk.copy(this.#target, this.#filled, at);
+      const bytes = chunk.copy(this.space(), 0, at);
       at += bytes;
       this.advance(bytes);
     }

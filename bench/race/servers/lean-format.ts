@@ -1,15 +1,16 @@
 /** The batches of the lean host are the units of the race. */
 import { bucketHash, type ClusterFormat, hashKey, type MessageHashes, segmentHash } from 'isthmus/replication';
 import { KEY_BYTES, LINE_END } from '../units.js';
+import { type Batch, bytesOf } from './batch.js';
 
 export interface Message extends MessageHashes {
   readonly line: Uint8Array;
 }
 
-export const format: Required<ClusterFormat<Uint8Array, Message>> = {
+export const format: Required<ClusterFormat<Batch, Message>> = {
   sizeOf: (batch) => batch.length,
   decode(batch) {
-    const { buffer, byteOffset, length } = batch;
+    const { buffer, byteOffset, length } = bytesOf(batch);
     // The search of a Buffer is faster than that of a Uint8Array.
     const bytes = Buffer.from(buffer, byteOffset, length);
     const messages: Message[] = [];

@@ -6,6 +6,7 @@ import { createLayout, createTopic, type Peer, replicateCluster, type SourcePosi
 import { listen } from '../loopback.js';
 import { unitBytesOf } from '../units.js';
 import { bareReceiver, bareSender } from './bare-loop.js';
+import { type Batch, bytesOf } from './batch.js';
 import { readSettings, serveCommands } from './control.js';
 import { format } from './lean-format.js';
 import { LeanStore } from './lean-store.js';
@@ -22,7 +23,7 @@ const connection = new Promise<Socket>((resolve) => server.once('connection', re
 const destinationSegments = new Map<string, number>();
 let wake: (topic: string, segmentId: number) => void;
 
-function replicate(peers: Record<string, Peer<Uint8Array>>) {
+function replicate(peers: Record<string, Peer<Batch>>) {
   return replicateCluster(store, peers, { cluster, format, wait, now: Date.now, onError: console.error });
 }
 
@@ -79,7 +80,7 @@ const deliverNewUnits = serveCommands({
       let after = positionAfter(topic, segmentId, skipped);
       do {
         const { batches } = await store.topic(topic).read(segmentId, after, PAGE);
-        for (const { data } of batches) yield data;
+        for (const { data } of batches) yield bytesOf(data);
         after = batches.at(-1)?.position;
       } while (after !== undefined);
     }

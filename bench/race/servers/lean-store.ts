@@ -2,10 +2,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterStore, StoredBatch, TopicReads, TopicWork, TopicWrites } from 'isthmus/replication';
+import { type Batch, bytesOf } from './batch.js';
 import { lastPositionOf, positionAt, runOf, slicesAfter } from './runs.js';
 import { type Changes, TopicFile } from './topic-file.js';
 
-export class LeanStore implements ClusterStore<Uint8Array> {
+export class LeanStore implements ClusterStore<Batch> {
   /** The topics that this cluster sends. */
   readonly sent: string[] = [];
   readonly files = new Map<string, TopicFile>();
@@ -24,7 +25,7 @@ export class LeanStore implements ClusterStore<Uint8Array> {
     return [...this.sent];
   }
 
-  topic(name: string): TopicReads<Uint8Array> {
+  topic(name: string): TopicReads<Batch> {
     const file = () => this.files.get(name);
     return {
       facts: async () => file()?.facts,
@@ -37,7 +38,7 @@ export class LeanStore implements ClusterStore<Uint8Array> {
     };
   }
 
-  transaction<Result>(name: string, work: TopicWork<Uint8Array, Result>): Promise<Result> {
+  transaction<Result>(name: string, work: TopicWork<Batch, Result>): Promise<Result> {
     const file = this.files.get(name) ?? new TopicFile(join(this.#folder, `${name}.log`));
     this.files.set(name, file);
     const turn = (this.#locks.get(name) ?? Promise.resolve()).then(async () => {
@@ -64,7 +65,7 @@ export class LeanStore implements ClusterStore<Uint8Array> {
 }
 
 /** Collects the writes in `changes`. The reads see those writes. */
-function writesOf(cluster: string, file: TopicFile, changes: Changes): TopicWrites<Uint8Array> {
+function writesOf(cluster: string, file: TopicFile, changes: Changes): TopicWrites<Batch> {
   const { records, appends } = changes;
   const appendsTo = (segmentId: number) => appends.filter((append) => append.segmentId === segmentId);
   const get = (key: string) => (records.has(key) ? records : file.records).get(key);
@@ -86,13 +87,12 @@ function writesOf(cluster: string, file: TopicFile, changes: Changes): TopicWrit
       const batches = slicesAfter(appendsTo(segmentId), after, limit).flatMap(({ run, from, to }) =>
         run.batches
           .slice(from, to)
-          .map(
-            (data, i): StoredBatch<Uint8Array> => ({ position: positionAt(run, from + i), data, isCopy: run.isCopy }),
-          ),
+          .map((data, i): StoredBatch<Batch> => ({ position: positionAt(run, from + i), data, isCopy: run.isCopy })),
       );
       return { batches, deletedUpTo: undefined };
     },
-    async append(segmentId, batches, origin) {
+    async append(segmentId, given, origin) {
+      const batches = given.map(bytesOf);
       appends.push({ segmentId, batches, ...runOf(batches, origin !== cluster, lastPosition(segmentId)) });
     },
     async createTopic(generation, layout) {

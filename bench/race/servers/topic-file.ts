@@ -1,5 +1,5 @@
 /** One topic in an append-only file. It stores all that a restart would need, but the race has no restart, so nothing reads that back. */
-import { openSync, readSync, writevSync } from 'node:fs';
+import { openSync, writevSync } from 'node:fs';
 import {
   formatLayout,
   type ReadLimit,
@@ -7,6 +7,7 @@ import {
   type StoredBatch,
   type TopicFacts,
 } from 'isthmus/replication';
+import type { Extent } from './batch.js';
 import { joinNeighbours } from './pieces.js';
 import { positionAt, type Run, slicesAfter, startOf } from './runs.js';
 
@@ -67,21 +68,13 @@ export class TopicFile {
     }
   }
 
-  /** One system call reads all batches into one buffer. */
-  read(segmentId: number, after: SourcePosition | undefined, limit: ReadLimit): StoredBatch<Uint8Array>[] {
-    const slices = slicesAfter(this.segments.get(segmentId) ?? [], after, limit);
-    const [first, last] = [slices.at(0), slices.at(-1)];
-    if (first === undefined || last === undefined) return [];
-    const start = first.run.offset + startOf(first.run, first.from);
-    const bytes = Buffer.allocUnsafe(last.run.offset + startOf(last.run, last.to) - start);
-    readSync(this.#descriptor, bytes, 0, bytes.length, start);
-
-    const { buffer, byteOffset } = bytes;
-    const batches: StoredBatch<Uint8Array>[] = [];
-    for (const { run, from, to } of slices) {
-      const base = byteOffset + run.offset - start;
+  read(segmentId: number, after: SourcePosition | undefined, limit: ReadLimit): StoredBatch<Extent>[] {
+    const descriptor = this.#descriptor;
+    const batches: StoredBatch<Extent>[] = [];
+    for (const { run, from, to } of slicesAfter(this.segments.get(segmentId) ?? [], after, limit)) {
       for (let i = from; i < to; i++) {
-        const data = new Uint8Array(buffer, base + startOf(run, i), startOf(run, i + 1) - startOf(run, i));
+        const start = startOf(run, i);
+        const data = { descriptor, offset: run.offset + start, length: startOf(run, i + 1) - start };
         batches.push({ position: positionAt(run, i), data, isCopy: run.isCopy });
       }
     }

@@ -2,11 +2,12 @@
 import { connect, type Socket } from 'node:net';
 import type { Receive } from 'isthmus/replication';
 import { LOOPBACK } from '../loopback.js';
+import type { Batch } from './batch.js';
 import { FrameReader, writeFrame } from './frames.js';
 
-export function senderOn(socket: Socket): Receive<Uint8Array> {
+export function senderOn(socket: Socket): Receive<Batch> {
   const waiting = new Map<number, (response: string) => void>();
-  const reader = new FrameReader(({ id, text }) => {
+  const reader = new FrameReader(async ({ id, text }) => {
     waiting.get(id)?.(text);
     waiting.delete(id);
   });
@@ -21,7 +22,7 @@ export function senderOn(socket: Socket): Receive<Uint8Array> {
 }
 
 /** Answers the requests of the cluster `from`, which listens on this port. */
-export function receiveFrom(from: string, port: number, receive: Receive<Uint8Array>): void {
+export function receiveFrom(from: string, port: number, receive: Receive<Batch>): void {
   const reader = new FrameReader(async ({ id, text, batches }) => {
     writeFrame(socket, { id, text: await receive({ from, header: text, batches }), batches: [] });
   });
