@@ -1,9 +1,9 @@
 /** A durable store in a folder, for one process at a time. It needs the package `lmdb`. */
 import { closeSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { asBinary, open } from 'lmdb';
-import { scratchFor } from './scratch.js';
+import { asBinary, type Database, open } from 'lmdb';
 import { localStore, type Reads, type Store } from './store.js';
+import { encode } from './utf8.js';
 
 export function lmdbStore(folder: string): Store {
   const path = resolve(folder);
@@ -15,23 +15,29 @@ export function lmdbStore(folder: string): Store {
   flushFolders(path, firstCreated === undefined ? path : dirname(firstCreated));
 
   const reads: Reads = {
-    get: async (key) => db.get(key),
+    get: async (key) => decoded(db.getBinaryFast(key)),
     keys: async (prefix) => [...db.getKeys({ start: prefix, end: `${prefix}\u{10ffff}` })],
   };
   return localStore(reads, (changes) => {
     db.transactionSync(() => {
       for (const [key, text] of changes) {
         if (text === undefined) db.removeSync(key);
-        else db.putSync(key, encoded(text));
+        else put(db, key, text);
       }
     });
   });
 }
 
-/** `putSync` takes these bytes in place of a string, and copies them at once. */
-function encoded(text: string): string {
-  const bytes = scratchFor(text.length);
-  return asBinary(bytes.subarray(0, bytes.write(text))) as string;
+/** `putSync` takes bytes in place of a string, and copies them at once. */
+function put(db: Database<string, string>, key: string, text: string): void {
+  const { bytes, release } = encode([text]);
+  db.putSync(key, asBinary(bytes) as string);
+  release();
+}
+
+/** Node decodes faster than `get` does. The buffer of `getBinaryFast` is longer than its `length` says. */
+function decoded(bytes: Buffer | undefined): string | undefined {
+  return bytes?.toString('utf8', 0, bytes.length);
 }
 
 /** A new file or folder survives a power failure only when the folder above it is flushed. Windows cannot flush a folder. */

@@ -11,6 +11,7 @@ import { formatRequest, parseRequest } from '../../../../examples/tutorial/reque
 import { deleteOldBatches } from '../../../../examples/tutorial/retention.js';
 import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
 import { deletedUpTo } from '../../../../examples/tutorial/topic.js';
+import { encode } from '../../../../examples/tutorial/utf8.js';
 import { inMemory, newNetwork, produceRound, roundsOn, upTo } from './network.js';
 import { restore } from './stage.js';
 
@@ -244,13 +245,27 @@ describe('pages', () => {
   });
 });
 
-it('the body of a request carries each payload unchanged, and is refused if it is cut off', () => {
+it('the body of a request carries each payload unchanged in pieces of any length, and is refused if its length is wrong', () => {
   const batches = ['', 'a\n"b"', 'ä€😀', '€'.repeat(10_000)].map((payload, i) => ({
     stamp: { min: i, max: 9 },
     payload,
   }));
   const request = { from: 'east', header: '{"topic":"ä\n"}', batches };
-  const body = formatRequest(request);
-  expect(parseRequest(body)).toEqual(request);
-  expect(() => parseRequest(body.subarray(0, -1))).toThrow('its first line announces');
+  const body = formatRequest(request).join('');
+  for (const length of [1, 7, 100, body.length]) {
+    const pieces = Array.from({ length: Math.ceil(body.length / length) }, (_, i) =>
+      body.slice(i * length, (i + 1) * length),
+    );
+    expect(parseRequest(pieces)).toEqual(request);
+  }
+  expect(() => parseRequest([body.slice(0, -1)])).toThrow('shorter than its first line announces');
+  expect(() => parseRequest([body, 'x'])).toThrow('longer than its first line announces');
+});
+
+it('the bytes of an encoded text stay unchanged until they are released', () => {
+  encode(['x'.repeat(100)]).release();
+  const first = encode(['ä€', '😀']);
+  encode(['other']).release();
+  encode(['text']);
+  expect(first.bytes.toString()).toBe('ä€😀');
 });
