@@ -5,6 +5,7 @@ const RESTORES = 'replication/send-queue/loop/restores.test.ts';
 const COPYING = 'replication/send-queue/loop/copying.test.ts';
 const FAILOVERS = 'replication/send-queue/loop/failovers.test.ts';
 const RETENTION = 'replication/send-queue/loop/retention.test.ts';
+const SKIPPED = 'replication/cluster/late-skipped.test.ts';
 
 type Row = readonly [what: string, file: string, from: string, to: string, test: string, title: string];
 
@@ -418,6 +419,30 @@ const ROWS: readonly Row[] = [
     '[]',
     RETENTION,
     'reported again',
+  ],
+  [
+    'a window that has moved past a skipped batch counts as a copy',
+    'loop/losses.ts',
+    'endBeforeAdvance(progress)?.evidence ?? lost',
+    'lost',
+    SKIPPED,
+    'a segment that has got no copy',
+  ],
+  [
+    'the end before a skip is not stored',
+    'loop/progress.ts',
+    '...(beforeAdvance !== undefined && { beforeAdvance: formatCheckpoint(beforeAdvance) }),',
+    '',
+    SKIPPED,
+    'in a new process',
+  ],
+  [
+    'a report of lost copies ends at a skipped batch',
+    'loop/losses.ts',
+    'lastOwedUpTo(progress, highestOf(lost))',
+    'highestOf(lost)',
+    SKIPPED,
+    'the peer had a part of the skipped batch',
   ],
 ];
 

@@ -7,7 +7,6 @@
  * - A write of the state hides the failover that undoes a join at `latest`, and the process ends too. The peer gets the excluded history.
  * - A failover of the source changes the layout and undoes a release, and the peer fails over too. The released batch draws a report `trimmed`.
  * - A segment is pruned while a peer joins again, which draws a report `trimmed` even if it was empty.
- * - A failover of the peer removes only the mark of a skipped batch, and the report `restored` names that batch as a lost copy.
  */
 import { describe, expect, it } from 'vitest';
 import { type ClusterStore, replicateCluster } from '../../../src/replication/index.js';

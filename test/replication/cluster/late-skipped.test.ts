@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { formatSourcePosition } from '../../../src/modules/entry/index.js';
 import { createLayout, type Layout, splitSegment } from '../../../src/modules/layout/index.js';
-import type { BlockedBatch, ClusterRequest } from '../../../src/replication/index.js';
-import { FORMAT, newStage } from './stage.js';
+import type { BlockedBatch, ClusterRequest, Write } from '../../../src/replication/index.js';
+import { FORMAT, newStage, type StageCluster } from './stage.js';
 
 const WHOLE = createLayout({ buckets: 1, nowMs: 1 });
 const HALVES = createLayout({ boundaries: [0x8000], buckets: 1, nowMs: 1 });
@@ -17,6 +18,7 @@ async function blockedAtEnd(batches: readonly string[], layoutOfWest: Layout) {
   west.store.reasonToReject = (batch) => (batch.includes('=bad') ? 'it is bad' : undefined);
   east.create('orders', WHOLE);
   west.create('orders', layoutOfWest);
+  const empty = west.store.snapshot();
   const writes = batches.map((batch) => east.produce('orders', batch));
   east.store.setLayout('orders', splitSegment(WHOLE, 0, { nowMs: 2 }));
   east.start();
@@ -25,6 +27,7 @@ async function blockedAtEnd(batches: readonly string[], layoutOfWest: Layout) {
   return {
     ...stage,
     writes,
+    empty,
     async skip() {
       await settle(east.replication.skip(east.peerStatus('west')?.blocked[0] as BlockedBatch));
       await pass(5_000);
@@ -110,5 +113,68 @@ describe('a skipped batch at the end of a sealed segment', () => {
       { status: 'fulfilled' },
       { reason: { message: expect.stringContaining('it has been skipped') } },
     ]);
+  });
+});
+
+describe('a failover of the peer after a skip', () => {
+  const lossesOf = ({ reports }: StageCluster) =>
+    reports.filter(({ code }) => code !== 'blocked').map(({ code, upTo }) => [code, upTo]);
+
+  describe.each([
+    ['in the same process', false],
+    ['in a new process', true],
+  ])('%s', (_, restarts) => {
+    it.each([
+      ['after a copy', ['anna=1', 'anna=bad'], WHOLE],
+      ['as the only batch', ['anna=bad'], WHOLE],
+      ['long after the last copy of its keys', ['anna=1', 'dan=1', 'dan=2', 'anna=bad'], HALVES],
+      ['for a peer with a segment that has got no copy', ['anna=1', 'anna=bad'], HALVES],
+    ])('draws no report if it takes no copy, with the skipped batch %s', async (_, batches, layout) => {
+      const { east, west, pass, skip, produce, afterLateRequests } = await blockedAtEnd(batches, layout);
+      const replica = west.store.snapshot();
+      await skip();
+      for (const _ of ['first failover', 'second failover']) {
+        west.store.restore(replica);
+        if (restarts) east.start();
+        await pass(15_000);
+      }
+      await produce('anna=2');
+      expect([lossesOf(east), (await afterLateRequests('anna')).at(-1)]).toEqual([[], '2']);
+      expect(await afterLateRequests('anna')).not.toContain('bad');
+    });
+  });
+
+  it('draws no report if it takes no copy, although the source has deleted the released batches', async () => {
+    const { east, west, pass, skip, produce, writes } = await blockedAtEnd(['anna=1', 'dan=1', 'anna=bad'], HALVES);
+    const backup = west.store.snapshot();
+    await skip();
+    await pass(120_000);
+    const released = east.replication.deletableUpTo(writes[0]?.topic as Write['topic'], 0);
+    expect(released).toEqual(writes[2]?.position);
+    east.store.trim('orders', released);
+    west.store.restore(backup);
+    await produce('anna=2');
+    await pass(15_000);
+    expect([lossesOf(east), west.store.data('orders').toSorted()]).toEqual([[], ['anna=1', 'anna=2', 'dan=1']]);
+  });
+
+  it.each([
+    ['the peer has none of the skipped batch', ['anna=1', 'anna=bad'], WHOLE],
+    ['the peer had a part of the skipped batch', ['anna=1', 'dan=1,anna=bad'], HALVES],
+  ])('draws a report that ends before the skipped batch if it takes a copy, and %s', async (_, batches, layout) => {
+    const { east, west, pass, skip, writes, empty } = await blockedAtEnd(batches, layout);
+    await skip();
+    west.store.restore(empty);
+    await pass(15_000);
+    const [copied] = writes.map(({ position }) => formatSourcePosition(position));
+    expect([lossesOf(east), west.store.data('orders')]).toEqual([[['restored', copied]], ['anna=1']]);
+  });
+
+  it('draws no report if it takes only a part of the skipped batch', async () => {
+    const { east, west, pass, skip, empty } = await blockedAtEnd(['dan=1,anna=bad'], HALVES);
+    await skip();
+    west.store.restore(empty);
+    await pass(15_000);
+    expect(lossesOf(east)).toEqual([]);
   });
 });

@@ -3,7 +3,7 @@ import { hasReached, later } from '../../../modules/entry/index.js';
 import { formatRange } from '../../../modules/ring/index.js';
 import { batchOf, cursorAt, type InheritedProof, justBefore, type Proof, textOf } from './evidence.js';
 import type { LoopRun } from './loop-run.js';
-import { harmOf, intactUpTo, rewind } from './losses.js';
+import { harmOf, intactUpTo, owedLosses, rewind, withoutRewind } from './losses.js';
 import { type ReadResult, readBatches } from './reads.js';
 import { pauseBeforeHealing, type RepeatedLosses, withLoss } from './repeated-losses.js';
 import type { Shared } from './shared.js';
@@ -63,7 +63,7 @@ export class Healer<Data, Message> {
     const start = await readBatches(shared, run, { segment: source.segment, after: undefined, maxBatches: 1 });
     await source.refreshProgress(run);
     if (run.isOver || source.progress.current.heals > heals) return false;
-    healOwnCopies(source, run, { view, lost, start });
+    healOwnCopies(source, run, { view, unshown: lost, start });
     this.#repeated = this.#withLossIn(view, lost);
     return true;
   }
@@ -98,12 +98,22 @@ export class Healer<Data, Message> {
 function healOwnCopies<Data, Message>(
   source: SourceSegment<Data, Message>,
   run: LoopRun,
-  { view, lost, start }: { readonly view: View; readonly lost: readonly Proof[]; readonly start: ReadResult<Data> },
+  {
+    view,
+    unshown,
+    start,
+  }: { readonly view: View; readonly unshown: readonly Proof[]; readonly start: ReadResult<Data> },
 ): void {
   const { segment, producer, pauses, deletions } = source;
   const { batches, retention } = start;
   const before = source.progress.current;
   const shown = view.evidenceOf(producer, segment.range);
+  const lost = owedLosses(before, unshown, shown);
+  if (lost.length === 0) {
+    source.progress.update(withoutRewind(before, shown));
+    return;
+  }
+
   const { progress, kept, lastLost } = rewind(before, lost, shown);
   const span = { after: textOf(kept && cursorAt(kept)), upTo: textOf(lastLost) };
   const copies = `the copies ${span.after === undefined ? '' : `after ${span.after} `}up to ${span.upTo}`;

@@ -1,5 +1,5 @@
 /** Compares the progress of a segment with a view of the destination. */
-import { earliest, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
+import { earliest, hasReached, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
 import type { HashRange } from '../../../modules/ring/index.js';
 import type { DescribedSource } from '../receiver/messages.js';
 import {
@@ -14,6 +14,7 @@ import {
   rangesOf,
   spans,
 } from './evidence.js';
+import { isSkipped } from './exclusions.js';
 import type { Pauses } from './pauses.js';
 import type { Checkpoint, Progress } from './progress.js';
 import type { View } from './view.js';
@@ -56,12 +57,46 @@ export function lossesIn(
   return own.length + inherited.length === 0 ? undefined : { own, inherited };
 }
 
+/** Makes the view the checkpoint of the end. Returns `progress` if the view still shows an earlier checkpoint of that end. */
+export function withEndBeforeAdvance(progress: Progress, shown: readonly Proof[]): Progress {
+  if (isShown(endBeforeAdvance(progress), shown)) return progress;
+  return { ...progress, beforeAdvance: { cursor: progress.cursor, evidence: shown } };
+}
+
+/** The proofs of the lost copies, without those that only a skipped batch has left. */
+export function owedLosses(progress: Progress, lost: readonly Proof[], shown: readonly Proof[]): readonly Proof[] {
+  return (endBeforeAdvance(progress)?.evidence ?? lost).filter(({ range, upTo }) => {
+    const owed = lastOwedUpTo(progress, upTo);
+    return owed !== undefined && !includes(shown, { range, upTo: owed });
+  });
+}
+
+/** Heals a loss that has taken no owed copy. The cursor and the release stay, and the view becomes their evidence. */
+export function withoutRewind(progress: Progress, shown: readonly Proof[]): Progress {
+  const { lasting, heals } = progress;
+  const released = lasting === undefined || isShown(lasting, shown) ? lasting : { ...lasting, evidence: shown };
+  return { ...progress, evidence: shown, lasting: released, heals: heals + 1 };
+}
+
+/** The checkpoint does not apply while a healing sends batches again, or after a restore of the source has undone the seal. */
+function endBeforeAdvance({ beforeAdvance, cursor }: Progress): Checkpoint | undefined {
+  const isAtCursor = hasReached(cursor, beforeAdvance?.cursor) && hasReached(beforeAdvance?.cursor, cursor);
+  return isAtCursor ? beforeAdvance : undefined;
+}
+
+/** The destination can have had parts of a skipped batch. It was not to get that batch, so a report ends before it. */
+function lastOwedUpTo(progress: Progress, position: SourcePosition | undefined): SourcePosition | undefined {
+  let last = position;
+  while (last !== undefined && isSkipped(progress, last)) last = justBefore(last);
+  return last;
+}
+
 /** How a segment heals the loss of its own copies. */
 export interface Rewind {
   readonly progress: Progress;
   /** The destination still has all copies up to this watermark. */
   readonly kept: SourcePosition | undefined;
-  /** The last copy that it has lost. */
+  /** No lost copy is after this position, apart from those of skipped batches. */
   readonly lastLost: SourcePosition | undefined;
 }
 
@@ -73,7 +108,7 @@ export function rewind(progress: Progress, lost: readonly Proof[], shown: readon
   const lasting = isShown(progress.lasting, shown) ? progress.lasting : undefined;
   const cursor = later(later(rewound, lasting?.cursor), progress.startAfter);
   const healed = { ...progress, cursor, evidence: shown, lasting, heals: progress.heals + 1 };
-  return { progress: healed, kept, lastLost: highestOf(lost) };
+  return { progress: healed, kept, lastLost: lastOwedUpTo(progress, highestOf(lost)) };
 }
 
 /** The position up to which the destination has kept all batches that were confirmed before a loss. */

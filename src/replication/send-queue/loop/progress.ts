@@ -44,6 +44,8 @@ export interface Progress extends Checkpoint {
   readonly undoneUpTo: SourcePosition | undefined;
   /** The last checkpoint that has outlasted the lag of the destination's replicas. The host may have deleted the batches up to it. */
   readonly lasting: Checkpoint | undefined;
+  /** The end of a sealed segment, from before the windows moved past its skipped batches. That move is evidence, but no copy. */
+  readonly beforeAdvance: Checkpoint | undefined;
   /** How often any loop has moved the cursor back. */
   readonly heals: number;
   /** The keys whose ancestors are drained, or reported as pruned too early. */
@@ -66,6 +68,7 @@ export const NO_PROGRESS: Progress = {
   unconfirmed: undefined,
   undoneUpTo: undefined,
   lasting: undefined,
+  beforeAdvance: undefined,
   heals: 0,
   takenOver: [],
   evidence: [],
@@ -124,7 +127,7 @@ export function withBequest(
 }
 
 export function formatProgress(producer: string, progress: Progress): StoredProgress {
-  const { first, unconfirmed, undoneUpTo, lasting, heals, takenOver, inherited, drainedSeal } = progress;
+  const { first, unconfirmed, undoneUpTo, lasting, beforeAdvance, heals, takenOver, inherited, drainedSeal } = progress;
   const json = {
     version: VERSION,
     producer,
@@ -133,6 +136,7 @@ export function formatProgress(producer: string, progress: Progress): StoredProg
     ...(unconfirmed !== undefined && { unconfirmed: formatSourcePosition(unconfirmed) }),
     ...(undoneUpTo !== undefined && { undoneUpTo: formatSourcePosition(undoneUpTo) }),
     ...(lasting !== undefined && { lasting: formatCheckpoint(lasting) }),
+    ...(beforeAdvance !== undefined && { beforeAdvance: formatCheckpoint(beforeAdvance) }),
     heals,
     takenOver,
     inherited: inherited.map(formatProof),
@@ -149,14 +153,15 @@ export function parseProgress(producer: string, json: unknown): Progress {
     refuse('the stored progress', json, 'the object that saveProgress has got');
   checkVersion('the stored progress', json.version, VERSION);
   if (json.producer !== undefined && json.producer !== producer) return NO_PROGRESS;
-  const { first, unconfirmed, undoneUpTo, lasting, heals, takenOver = [], inherited = [], drainedSeal } = json;
+  const { first, unconfirmed, undoneUpTo, heals, takenOver = [], inherited = [], drainedSeal } = json;
   const progress: Progress = {
     ...parseCheckpoint(json),
     ...parseExclusions(json),
     first: parsePosition(first),
     unconfirmed: parsePosition(unconfirmed),
     undoneUpTo: parsePosition(undoneUpTo),
-    lasting: lasting === undefined ? undefined : parseCheckpoint(lasting),
+    lasting: parseOptionalCheckpoint('lasting', json.lasting),
+    beforeAdvance: parseOptionalCheckpoint('beforeAdvance', json.beforeAdvance),
     heals: checkInteger('heals', heals ?? 0),
     takenOver: recordsOf('takenOver', takenOver).map(parseKeys),
     inherited: recordsOf('inherited', inherited).map(parseInheritedProof),
@@ -200,9 +205,12 @@ function formatCheckpoint({ cursor, evidence }: Checkpoint): StoredProgress & { 
   return { ...(cursor !== undefined && { cursor: formatSourcePosition(cursor) }), evidence: evidence.map(formatProof) };
 }
 
-function parseCheckpoint(json: unknown): Checkpoint {
-  if (!isRecord(json)) refuse('`lasting` of the stored progress', json, 'an object');
-  const { cursor, evidence = [] } = json;
+function parseOptionalCheckpoint(name: string, json: unknown): Checkpoint | undefined {
+  if (json === undefined) return undefined;
+  return isRecord(json) ? parseCheckpoint(json) : refuse(`\`${name}\` of the stored progress`, json, 'an object');
+}
+
+function parseCheckpoint({ cursor, evidence = [] }: Readonly<Record<string, unknown>>): Checkpoint {
   return { cursor: parsePosition(cursor), evidence: recordsOf('evidence', evidence).map(parseProof) };
 }
 

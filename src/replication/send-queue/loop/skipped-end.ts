@@ -8,6 +8,7 @@ import { type HashRange, overlaps } from '../../../modules/ring/index.js';
 import { withAncestors } from './ancestors.js';
 import { textOf, withProofs } from './evidence.js';
 import type { LoopRun } from './loop-run.js';
+import { withEndBeforeAdvance } from './losses.js';
 import type { Progress } from './progress.js';
 import type { CopyRun } from './runs.js';
 import type { Shared } from './shared.js';
@@ -23,8 +24,8 @@ export function lastSkippedIn({ skipped, cursor }: Progress): SourcePosition | u
 }
 
 /**
- * Call it when the destination has all other batches. The new windows become evidence, so a failover that takes them back is healed like
- * a loss of copies. Returns false if a view lacks evidence.
+ * Call it when the destination has all other batches. The new windows become evidence, so a failover that takes them back is healed,
+ * without a report. Returns false if a view lacks evidence.
  */
 export async function advanceWindows<Data, Message>(
   { destination }: Shared<Data, Message>,
@@ -41,10 +42,13 @@ export async function advanceWindows<Data, Message>(
       const copy = emptyCopyFor(target, producer, segment.range, upTo);
       return copy === undefined ? [] : [withAncestors(copy, target.range, progress.current)];
     });
+    const shown = view.evidenceOf(producer, segment.range);
     if (copies.length === 0) {
-      progress.update({ evidence: withProofs(progress.current.evidence, view.evidenceOf(producer, segment.range)) });
+      progress.update({ evidence: withProofs(progress.current.evidence, shown) });
       return true;
     }
+    const withEnd = withEndBeforeAdvance(progress.current, shown);
+    if (withEnd !== progress.current) progress.update(withEnd);
     if (attempts >= ATTEMPTS_TO_REPORT) {
       run.report('refused', `the windows of the destination do not move past the skipped batch ${textOf(upTo)}`);
     }
