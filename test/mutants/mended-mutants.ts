@@ -674,4 +674,12 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
     test: 'world/scalable-standby.slow.test.ts',
     title: 'the process stops right after the creation',
   },
+  {
+    what: 'mended: a lost cluster becomes the mirror of a standby that lacks its messages',
+    file: 'supervisor/core/subscriptions/cluster-roles.ts',
+    from: 'if (isIncomplete) return stopped;',
+    to: '',
+    test: 'world/late-subscription.slow.test.ts',
+    title: 'a mirror that lacks messages',
+  },
 ];

@@ -27,6 +27,25 @@ it('a new segment loses a pin that was deleted during the seal, although the top
   expect((await runWorld({ seed: 1, mix, happenings })).violations).toEqual([]);
 });
 
+// The program starts with the split, so the failover comes before isthmus has created the subscription on the standby.
+story(
+  'an operator who follows the manual loses no message in a failover to a standby without the subscription',
+  {
+    ...{ consumer: 'stream', follows: true, startsLate: true, broker: { ...PLAIN.broker, checkMs: 20_000 } },
+    directions: [
+      ['a', 'b'],
+      ['b', 'a'],
+    ],
+  },
+  at(0, 'pauseConsumer', 'a', { ms: 40_000 }),
+  at(1, 'produce', 'b'),
+  at(2, 'produce', 'b'),
+  at(10, 'split', 'b'),
+  at(10.1, 'failOver', 'a'),
+  at(45, 'produce', 'b'),
+  at(150, 'produce', 'b'),
+);
+
 story(
   'a process that reaches only the source gives its segments to one that reaches both clusters',
   { processes: ['p1', 'p2'], segments: { a: 2, b: 2 } },

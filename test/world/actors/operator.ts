@@ -6,6 +6,7 @@ import { declareMirror, loadRoles, resyncSubscription } from '../../../src/super
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';
 import { Commands } from './commands.js';
+import { partsIn } from './parts.js';
 import { CODECS } from './product.js';
 import { show } from './program.js';
 
@@ -38,8 +39,10 @@ export class Operator extends Commands<World> {
     if (broken.has(from) || broken.has(to)) return;
     const home = consumers.get(topic)?.broker.name;
     if (!this.strayed.has(topic) || this.running > 0 || (home !== from && home !== to)) return;
+    const other = home === from ? to : from;
+    this.saveDeleted(topic, home, other);
     const declare = async (process: string) => {
-      const [active, mirror] = subscriptionsOn(product.connect(process), topic, [home, home === from ? to : from]);
+      const [active, mirror] = subscriptionsOn(product.connect(process), topic, [home, other]);
       if (active && mirror) await declareMirror({ subscription: BILLING, active, mirror });
     };
     this.run('declare', declare, () => undefined);
@@ -69,9 +72,12 @@ export class Operator extends Commands<World> {
       const standby = cluster(to);
       const roles = standby && (await loadRoles([standby], BILLING));
       const wasMirror = roles?.active === lost && roles.mirrors.includes(to);
+      const isIncomplete = async () => (await standby?.failoversFrom(lost).load())?.get(BILLING)?.lacking !== undefined;
+      const wasIncomplete = await isIncomplete();
       const result = standby && (await failOverSubscription({ subscription: BILLING, lost, to: standby }));
-      // A failover to a standby that was no mirror leaves the old cluster stopped.
-      if (!wasMirror) this.strayed.add(topic);
+      // A failover to a standby that was no mirror, or lacked messages, leaves the old cluster stopped.
+      if (!wasMirror || wasIncomplete || (await isIncomplete())) this.strayed.add(topic);
+      this.createSubscription(topic, to);
       return standby !== undefined && result?.unconfirmed === undefined;
     });
   }
@@ -88,6 +94,29 @@ export class Operator extends Commands<World> {
         }
       },
     );
+  }
+
+  /** The manual: if the standby lacks the subscription at a failover, create it before the consumers start. */
+  private createSubscription(topic: string, cluster: string): void {
+    const { controller, disk, isUp } = this.world.broker(cluster);
+    const layout = disk.scalables.get(topic);
+    if (isUp && layout?.subscriptions.has(BILLING) === false)
+      controller.subscribe(topic, layout, BILLING, this.world.mix.consumer?.toUpperCase() ?? 'QUEUE');
+  }
+
+  /**
+   * The command that makes a stopped cluster a mirror asks whether an application needs its backlog. So the operator first processes
+   * the messages there that the active cluster has deleted. All other messages are left to the consumer, and to the judge.
+   */
+  private saveDeleted(topic: string, active: string, stopped: string): void {
+    const { messages, processed } = this.world.record;
+    const { disk } = this.world.broker(stopped);
+    for (const { name } of partsIn(disk, topic)) {
+      const stored = disk.topics.get(name)?.ledgers.flatMap(({ entries }) => entries) ?? [];
+      for (const payload of stored.flatMap(({ payloads }) => payloads)) {
+        if (messages.get(payload)?.deletions.some(({ cluster }) => cluster === active)) processed.add(payload);
+      }
+    }
   }
 
   /** Stops the consumer, runs a command, and starts the consumer on the other cluster if the command has succeeded. */

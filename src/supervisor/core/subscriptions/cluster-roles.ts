@@ -145,21 +145,30 @@ export function haveConsumersComeFirst(roles: ClusterRoles, lost: string, to: Co
   return roles.active === lost && wasMirror && isUsed(facts);
 }
 
+interface Failover {
+  readonly lost: string;
+  readonly isApplication: boolean;
+  readonly isIncomplete?: boolean;
+}
+
 /**
  * `switch --lost` has named the active cluster. Unless that was its mirror, the lost cluster may have messages that only it would
- * deliver, so it returns stopped. `isApplication` is a person's word about consumers that have come first.
+ * deliver, so it returns stopped. The same holds if the mirror `isIncomplete`: its backlog was smaller than that of the lost cluster.
+ * `isApplication` is a person's word about consumers that have come first.
  */
 export function declareFailover(
   roles: ClusterRoles,
-  { lost, isApplication }: { readonly lost: string; readonly isApplication: boolean },
+  { lost, isApplication, isIncomplete }: Failover,
   to: ConsumerReport,
   nowMs: number,
 ): ClusterRoles {
   const declared = declareRoles(roles, { active: to.cluster, mirror: lost, baseline: undefined }, nowMs);
   if (roles.active === to.cluster) return { ...roles, declaredAtMs: declared.declaredAtMs };
+  const stopped = tidied({ ...declared, used: [...declared.used, lost], replaced: lost });
+  if (isIncomplete) return stopped;
   if (roles.active === lost && isSureMirror(factsOf(roles, to))) return declared;
   if (isApplication && haveConsumersComeFirst(roles, lost, to)) return declared;
-  return tidied({ ...declared, used: [...declared.used, lost], replaced: lost });
+  return stopped;
 }
 
 /** What a cluster knows about the acknowledgements of a subscription. */

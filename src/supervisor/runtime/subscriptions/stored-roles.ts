@@ -78,7 +78,13 @@ export async function hasEarlyConsumers(loss: Loss): Promise<boolean> {
 export async function declareLost(loss: Loss): Promise<void> {
   const { subscription, lost, to, isApplication = false, clock = systemClock } = loss;
   const { roles, report } = await readStandby(loss);
-  const declared = declareFailover(roles, { lost, isApplication }, report, clock.timeOfDay?.() ?? clock.now());
+  const isIncomplete = (await to.failoversFrom(lost).load()).get(subscription)?.lacking !== undefined;
+  const declared = declareFailover(
+    roles,
+    { lost, isApplication, isIncomplete },
+    report,
+    clock.timeOfDay?.() ?? clock.now(),
+  );
   await to.roles?.write(subscription, CLUSTER_ROLES.format(declared));
 }
 

@@ -57,6 +57,11 @@ it.each([
   ['a consumer stops its own mirror', look(FIRST, 'b'), 'active used mirror'],
   ['a consumer stops its mirror in an outage too', look(FIRST, 'b', 'a', 'a'), 'active used mirror'],
   ['a failover to a mirror makes the lost cluster one', failedOver(FIRST), 'mirror active mirror'],
+  [
+    'a failover to a mirror that lacks messages stops the lost cluster',
+    declareFailover(FIRST, { lost: 'a', isApplication: true, isIncomplete: true }, IDLE, 0),
+    'kept active mirror',
+  ],
   ['a repeated failover changes no role', failedOver(failedOver(FIRST)), 'mirror active mirror'],
   ['a failover to a stopped standby stops the lost cluster', failedOver(look(FIRST, 'b')), 'kept active mirror'],
   ['consumers that came first stop the lost cluster', failedOver(IN_OUTAGE), 'kept active mirror'],
