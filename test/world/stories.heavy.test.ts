@@ -31,7 +31,7 @@ it('a new segment loses a pin that was deleted during the seal, although the top
 story(
   'an operator who follows the manual loses no message in a failover to a standby without the subscription',
   {
-    ...{ consumer: 'stream', follows: true, startsLate: true, broker: { ...PLAIN.broker, checkMs: 20_000 } },
+    ...{ consumer: 'stream', follows: true, startsLate: true, broker: { ...LONG_LEDGERS, checkMs: 20_000 } },
     directions: [
       ['a', 'b'],
       ['b', 'a'],
