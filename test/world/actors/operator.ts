@@ -63,7 +63,9 @@ export class Operator extends Commands<World> {
     const directions = () => this.world.mix.directions;
     this.moveConsumer('switch', topic, choice, async (cluster, from, to) => {
       const options = { subscription: BILLING, from, to, codecs: CODECS, isForced: choice % 3 === 0 };
-      return (await switchSubscription({ ...options, topic: { cluster, directions } })).isApplied;
+      const { isApplied, notDelivered } = await switchSubscription({ ...options, topic: { cluster, directions } });
+      if (isApplied && notDelivered > 0) this.saveDeleted(topic, to, from);
+      return isApplied;
     });
   }
 
@@ -105,12 +107,12 @@ export class Operator extends Commands<World> {
   }
 
   /**
-   * The command that makes a stopped cluster a mirror asks whether an application needs its backlog. So the operator first processes
-   * the messages there that the active cluster has deleted. All other messages are left to the consumer, and to the judge.
+   * A declaration asks whether an application needs the backlog of the new mirror, and a forced switch counts the messages that consumers
+   * will miss. So the operator processes the messages there that the active cluster has deleted. The judge watches all others.
    */
-  private saveDeleted(topic: string, active: string, stopped: string): void {
+  private saveDeleted(topic: string, active: string, mirror: string): void {
     const { messages, processed } = this.world.record;
-    const { disk } = this.world.broker(stopped);
+    const { disk } = this.world.broker(mirror);
     for (const { name } of partsIn(disk, topic)) {
       const stored = disk.topics.get(name)?.ledgers.flatMap(({ entries }) => entries) ?? [];
       for (const payload of stored.flatMap(({ payloads }) => payloads)) {
