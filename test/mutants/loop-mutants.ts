@@ -434,7 +434,7 @@ const ROWS: readonly Row[] = [
     '...(beforeAdvance !== undefined && { beforeAdvance: formatCheckpoint(beforeAdvance) }),',
     '',
     SKIPPED,
-    'in a new process',
+    'a segment that has got no copy',
   ],
   [
     'a report of lost copies ends at a skipped batch',

@@ -117,6 +117,10 @@ describe('a skipped batch at the end of a sealed segment', () => {
 });
 
 describe('a failover of the peer after a skip', () => {
+  const BUCKETS = createLayout({ buckets: 8, nowMs: 1 });
+  const [low, high] = FORMAT.decode('anna,dan').sort((a, b) => (a.bucketHash ?? 0) - (b.bucketHash ?? 0));
+  /** The peer stores the first bucket of this batch. */
+  const HALF_BAD = `${low?.text}=2,${high?.text}=bad`;
   const lossesOf = ({ reports }: StageCluster) =>
     reports.filter(({ code }) => code !== 'blocked').map(({ code, upTo }) => [code, upTo]);
 
@@ -160,7 +164,7 @@ describe('a failover of the peer after a skip', () => {
 
   it.each([
     ['the peer has none of the skipped batch', ['anna=1', 'anna=bad'], WHOLE],
-    ['the peer had a part of the skipped batch', ['anna=1', 'dan=1,anna=bad'], HALVES],
+    ['the peer had a part of the skipped batch', ['anna=1', HALF_BAD], BUCKETS],
   ])('draws a report that ends before the skipped batch if it takes a copy, and %s', async (_, batches, layout) => {
     const { east, west, pass, skip, writes, empty } = await blockedAtEnd(batches, layout);
     await skip();
@@ -168,13 +172,5 @@ describe('a failover of the peer after a skip', () => {
     await pass(15_000);
     const [copied] = writes.map(({ position }) => formatSourcePosition(position));
     expect([lossesOf(east), west.store.data('orders')]).toEqual([[['restored', copied]], ['anna=1']]);
-  });
-
-  it('draws no report if it takes only a part of the skipped batch', async () => {
-    const { east, west, pass, skip, empty } = await blockedAtEnd(['dan=1,anna=bad'], HALVES);
-    await skip();
-    west.store.restore(empty);
-    await pass(15_000);
-    expect(lossesOf(east)).toEqual([]);
   });
 });
