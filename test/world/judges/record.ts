@@ -95,6 +95,7 @@ export class Record {
   /** How often each notable event has occurred. */
   readonly counts = new Map<string, number>();
   private readonly causes: Cause[] = [];
+  hadStaleTokens = false;
   private readonly overloads: { readonly cluster: string; readonly fromMs: number; untilMs: number }[] = [];
 
   constructor(private readonly loop: Loop) {}

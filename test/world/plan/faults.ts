@@ -151,7 +151,10 @@ export const FAULTS = {
     ms: [10_000, 200_000],
     asFrame: 1,
     fits: (mix) => uses(mix, 'tokens'),
-    apply: ({ product }, { ms }) => product.stopIssuing(ms),
+    apply({ product, record }, { ms }) {
+      record.hadStaleTokens = true;
+      return product.stopIssuing(ms);
+    },
   },
 } satisfies Record<string, Kind>;
 
