@@ -3,6 +3,7 @@
 import type { DedupFloor, SegmentIdentity } from '../../modules/dedup-keys/index.js';
 import type { SourcePosition } from '../../modules/entry/index.js';
 import type {
+  DiscardRule,
   Evidence,
   Reasoned,
   RemoteFailure,
@@ -101,6 +102,8 @@ export interface RemotePin {
    * continues instead of stopping with `pinLost`.
    */
   retains?(segmentId: number, position: SourcePosition): Promise<boolean>;
+  /** The limits with which the remote deletes entries although the pin keeps them. Needs `retains`. @internal */
+  discardRules?(): Promise<readonly DiscardRule[]>;
   /**
    * Removes the subscription until `open`, `position` or `move` needs it again; it then starts at the end of each segment. Does so
    * only if `isUnused` resolves to true, and this process has no producer from before that call until the removal. Returns true if

@@ -2,7 +2,7 @@
 
 import { formatSourcePosition, type SourcePosition } from '../../modules/entry/index.js';
 import { messageOf } from '../../modules/errors.js';
-import { stepBackText } from '../core/health/index.js';
+import { repeatText, stepBackText } from '../core/health/index.js';
 import type { ReplicatorEvent } from './replicator/types.js';
 
 export function logReplicatorEvent(from: string, to: string, event: ReplicatorEvent): void {
@@ -24,6 +24,8 @@ function replicatorText(from: string, to: string, event: ReplicatorEvent): strin
       return event.message;
     case 'wentBack':
       return stepBackText({ from, to }, event);
+    case 'possiblyRepeated':
+      return repeatText({ from, to }, event);
     case 'keyOutsideRange':
       return `the key of entry ${formatSourcePosition(event.position)} is outside the range of its segment`;
     case 'chunksGivenUp':

@@ -1,6 +1,7 @@
 /** Builds the ports of a replicator between two topics. */
 
 import { systemClock, timeOfDay } from '../../../platform/index.js';
+import { UNREADABLE_LIMITS } from '../../../supervisor/core/replication/index.js';
 import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { DirectionConnection, LayoutReader, Notify } from '../../../supervisor/ports/index.js';
 import { isClassic, plainName } from '../admin/index.js';
@@ -73,6 +74,10 @@ export async function connectTopics(
     readSubscription,
     // The producers of a moved topic follow it, and continue their sequence ids.
     keepsProducerNames: isMove,
+    async discardRules() {
+      const rules = await discardRulesOf(to.admin, plainName(destination.topic), timeOfDay(systemClock));
+      return rules.filter(({ cause }) => !cause.startsWith(UNREADABLE_LIMITS));
+    },
     ...(limit.type === 'answered' ? { maxMessageBytes: limit.bytes } : {}),
     // Report each wait once, and not while a lost connection explains it. If it lasts, it becomes a problem.
     waitingAfterMs: WAITING_MS,

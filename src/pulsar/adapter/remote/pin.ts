@@ -5,6 +5,7 @@
 import { hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { allEnded, orUndefined } from '../../../platform/index.js';
+import type { DiscardRule } from '../../../supervisor/core/replication/index.js';
 import type { RemotePin } from '../../../supervisor/ports/index.js';
 import { type Consumer, type EntryPosition, isTaken, type Refusal, reasonOf } from '../protocol/index.js';
 import { boundAt, deletedUpTo, entryAt, entryUpTo, keeps, lastPositionOf } from '../reading/index.js';
@@ -57,7 +58,10 @@ export class TopicPin implements RemotePin {
   /** Undefined if this process has used the pin since it deleted it. */
   private released: Release | undefined;
 
-  constructor(private readonly place: PinPlace & { readonly requests: TopicRequests }) {
+  constructor(
+    private readonly place: PinPlace & { readonly requests: TopicRequests },
+    readonly discardRules: () => Promise<readonly DiscardRule[]>,
+  ) {
     this.consumers = new PinConsumers(place);
   }
 

@@ -281,6 +281,16 @@ export const PROBLEM_KINDS = Object.freeze({
    */
   messagesExpired: warning('remove the cause of the lag, or raise messageTtlSeconds'),
   /**
+   * After a crash or a lost connection, isthmus could not see which of its last copies had arrived. The destination has deleted their
+   * ledger, and has a limit that deletes copies of that age. So isthmus has sent those messages again, and a consumer that was fast
+   * enough gets them twice. The problem lasts for a day, or until the process restarts or gives the segment to another one.
+   * Do: Check the consumers of the destination for duplicates. Raise the limit that the problem names above the age of your oldest
+   * backlog, or give the destination a retention.
+   */
+  messagesMaybeRepeated: warning(
+    'check the consumers of the destination for duplicates. Raise its limit, or give it a retention',
+  ),
+  /**
    * A segment of the source has a key whose hash is outside its range. The copies of that key can reach a wrong segment, and lose
    * their order. The problem lasts for a day after the last such key, or until the process restarts.
    * Do: Correct the producer. In the library, give the source the `segmentHash` of your broker, and describe partitions with the

@@ -53,6 +53,7 @@ export interface SegmentFacts
   > {
   readonly backlog?: number;
   readonly lagMs?: number;
+  readonly possiblyRepeated?: { readonly atMs: number; readonly cause: string };
   readonly stillMs?: number;
   readonly readingBack?: { readonly segmentId: number };
   /** Why the cursor cannot be written, or the source not be acknowledged. */

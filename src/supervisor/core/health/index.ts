@@ -19,7 +19,7 @@ export * from './idle-settings.js';
 export { keptAuditConditions } from './kept-audits.js';
 export * from './lag.js';
 export * from './last-known.js';
-export { hasUnstoredProblem, lagWithLosses, lossText, stepBackText } from './loss-conditions.js';
+export { hasUnstoredProblem, lagWithLosses, lossText, repeatText, stepBackText } from './loss-conditions.js';
 export * from './mirrors.js';
 export { topicsOf } from './namespaces.js';
 export * from './outages.js';

@@ -24,12 +24,17 @@ export function lagWithLosses(lag: DirectionLag, { losses, acceptedUpToMs }: Rep
 
 const isShown = (atMs: number | undefined, nowMs: number) => atMs !== undefined && nowMs - atMs <= SHOWN_MS;
 
-/** True while a problem lasts that only the running replicator remembers: `messagesExpired` or `keyOutsideRange`. */
+/** True while a problem lasts that only the running replicator remembers, such as `messagesExpired`. */
 export function hasUnstoredProblem(
-  segments: readonly Pick<SegmentFacts, 'expiredAtMs' | 'keyOutsideRangeAtMs'>[],
+  segments: readonly Pick<SegmentFacts, 'expiredAtMs' | 'keyOutsideRangeAtMs' | 'possiblyRepeated'>[],
   nowMs: number,
 ): boolean {
-  return segments.some((one) => isShown(one.expiredAtMs, nowMs) || isShown(one.keyOutsideRangeAtMs, nowMs));
+  return segments.some(
+    (one) =>
+      isShown(one.expiredAtMs, nowMs) ||
+      isShown(one.keyOutsideRangeAtMs, nowMs) ||
+      isShown(one.possiblyRepeated?.atMs, nowMs),
+  );
 }
 
 export function* lossConditions(direction: DirectionFacts, nowMs: number): Iterable<Condition> {
@@ -52,6 +57,10 @@ export function* lossConditions(direction: DirectionFacts, nowMs: number): Itera
       place,
       cause: `entries of ${from} had expired before they could be sent to ${to}`,
     };
+  }
+  for (const { segmentId, possiblyRepeated: repeat } of direction.segments) {
+    if (repeat !== undefined && isShown(repeat.atMs, nowMs))
+      yield { code: 'messagesMaybeRepeated', place, cause: repeatText(direction, { segmentId, cause: repeat.cause }) };
   }
   for (const step of standing(stepBacks, acceptedUpToMs)) {
     if (nowMs - step.atMs <= SHOWN_MS)
@@ -85,6 +94,10 @@ export function lossText({ from, to }: Pair, loss: SegmentLoss, stepBacks: reado
   }
   if (isCertain) return `${from} has deleted ${entries} before they were replicated, or before ${to} was restored`;
   return `cannot tell whether ${from} had ${entries}: it has deleted that range, and keeps no record of its contents`;
+}
+
+export function repeatText({ from, to }: Pair, repeat: { readonly segmentId: number; readonly cause: string }): string {
+  return `${to} may get entries of segment ${repeat.segmentId} of ${from} twice, because it may have deleted their first copies before they were read back: ${repeat.cause}`;
 }
 
 function explains({ segmentId, side, atMs, to }: StepBackFacts, loss: SegmentLoss): boolean {

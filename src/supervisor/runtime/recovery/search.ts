@@ -6,7 +6,15 @@
 
 import { comparePositions, hasReached, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
-import { checkpointOf, type Decoding, type FoundCopy, type LaneStop, readCopy } from '../../core/replication/index.js';
+import { orUndefined } from '../../../platform/index.js';
+import {
+  checkpointOf,
+  type Decoding,
+  type DiscardRule,
+  type FoundCopy,
+  type LaneStop,
+  readCopy,
+} from '../../core/replication/index.js';
 import type { CursorStore, EntrySource, RemoteProducer, RemoteTopic, StoredEntry } from '../../ports/index.js';
 import type { CopiesBegin } from './copy-free-parts.js';
 
@@ -41,6 +49,8 @@ export interface ReadBackRequest {
   onPiece(copies: readonly FoundCopy[], lastPosition: SourcePosition, entries: number): void;
   /** Is called with the last entry of each piece. */
   onRead?(entry: StoredEntry): void;
+  /** Is called if the remote has deleted the entry after which the search has begun, with the limits that can have deleted later ones. */
+  onMissed?(rules: readonly DiscardRule[]): void;
 }
 
 export type ReadBackResult =
@@ -85,8 +95,9 @@ export async function readBackSegment(ports: ReadBackPorts, request: ReadBackReq
   const isWanted = ({ position, chunk }: FoundCopy) =>
     hasReached(lastPosition, position) && (chunk !== undefined || !hasReached(settled, position));
   let entries = 0;
-  let last = 'failure' in begin ? checkpoint : begin.after;
-  for await (const stored of remote.readBack(segment.segmentId, { after: last, through: barrier ?? 'end' }, signal)) {
+  const after = 'failure' in begin ? checkpoint : begin.after;
+  let last = after;
+  for await (const stored of remote.readBack(segment.segmentId, { after, through: barrier ?? 'end' }, signal)) {
     const copies = stored.flatMap((entry) => readCopy(entry, segment, source.cluster, ports.decoding) ?? []);
     const newest = stored.at(-1);
     if (newest !== undefined) request.onRead?.(newest);
@@ -95,7 +106,22 @@ export async function readBackSegment(ports: ReadBackPorts, request: ReadBackReq
     request.onPiece(copies.filter(isWanted), lastPosition, entries);
   }
   if ('failure' in begin && !(await isRetained())) return begin;
+  // A remote deletes whole ledgers, and it still has the ledger of the barrier.
+  if (checkpoint !== undefined && after !== undefined && after.ledgerId !== barrier?.ledgerId) {
+    const rules = await orUndefined(() => rulesIfDeleted(remote, segment.segmentId, after));
+    if (rules !== undefined) request.onMissed?.(rules);
+  }
   return { end: barrier ?? (await highestKnown(ports, segment, last)), lastPosition };
+}
+
+/** Returns the limits of the remote if it has deleted the entry at a position. */
+async function rulesIfDeleted(
+  { pin }: RemoteTopic,
+  segmentId: number,
+  position: SourcePosition,
+): Promise<readonly DiscardRule[] | undefined> {
+  if (pin?.discardRules === undefined || (await pin.retains?.(segmentId, position))) return undefined;
+  return pin.discardRules();
 }
 
 /** Returns the end of a sealed segment that need not be searched. The pin must reach it before the remote deletes the segment. */

@@ -4,6 +4,7 @@ import { type SegmentIdentity, segmentIdentity } from '../../../modules/dedup-ke
 import { earliest, hasReached, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import type {
+  DiscardRule,
   FollowedSegment,
   FoundCopy,
   Recovery,
@@ -27,6 +28,7 @@ import type { StepBackChecker } from '../restores/checker.js';
 import { type KnownWindow, knownOf, upToRenaming } from '../restores/producer-names.js';
 import type { Source } from '../source.js';
 import type { PartReader } from './copy-free-parts.js';
+import type { DeletedCopies } from './deleted-copies.js';
 import { EarlySearches } from './early-searches.js';
 import type { FirstSearch } from './first-search.js';
 import { FreshCall } from './fresh-call.js';
@@ -58,6 +60,7 @@ export interface SearchOwner {
   readonly ending: AbortSignal;
   readonly checker: StepBackChecker;
   readonly first: FirstSearch;
+  readonly deletedCopies: DeletedCopies;
   dispatch(event: SegmentEvent): void;
   /** Is called before a search returns that a later session has the segment. */
   onFenced(session: number): void;
@@ -271,11 +274,13 @@ export class SegmentSearches {
     const laterSession = () => this.context.laterSession(sourceSegmentId, session);
     const { settled } = this.owner.machine.report();
     const onRead = (entry: StoredEntry) => this.owner.checker.evidence.readBack(segmentId, entry);
+    const onMissed = (rules: readonly DiscardRule[]) =>
+      this.owner.deletedCopies.missed(rules, this.owner.machine.report().unsettledSinceMs);
     const isFirst = this.isFirstIn(segmentId, request.checkpoint);
     const copiesBegin = (through: SourcePosition | 'end') => this.owner.first.copiesIn(segment, through, this.reader);
     const result = await readBackSegment(
       { source, remote, cursors, decoding: this.context.options, sourceSegmentId, session, laterSession },
-      { ...request, segment, settled, signal: this.owner.ending, onRead, ...(isFirst && { copiesBegin }) },
+      { ...request, segment, settled, signal: this.owner.ending, onRead, onMissed, ...(isFirst && { copiesBegin }) },
     );
     if ('failure' in result && result.session !== undefined) this.owner.onFenced(result.session);
     return result;

@@ -109,6 +109,8 @@ export type ReplicatorEvent =
   | ({ readonly type: 'wentBack'; readonly segmentId: number } & StepBack)
   /** The source has deleted a ledger or a segment unread. Nothing but an operator can have removed entries from it. */
   | { readonly type: 'gapPassed'; readonly segmentId: number }
+  /** A limit of the remote may have deleted copies that no stored cursor covers. Their entries are sent again. */
+  | { readonly type: 'possiblyRepeated'; readonly segmentId: number; readonly cause: string }
   /**
    * A call to an adapter has failed. If `willRetry` is true, the call is repeated until it succeeds, and its next failures are
    * not reported. Otherwise the segment has stopped, because of a defect of isthmus or of the adapter.

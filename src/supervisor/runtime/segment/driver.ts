@@ -34,6 +34,7 @@ import {
   stepBack,
 } from '../../core/replication/index.js';
 import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
+import { DeletedCopies } from '../recovery/deleted-copies.js';
 import { FirstSearch, type FirstSearchContext } from '../recovery/first-search.js';
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
 import { ConfirmedCursors } from '../recovery/sessions.js';
@@ -72,7 +73,11 @@ export interface SegmentContext
   restart(): void;
   notice(
     segmentId: number,
-    notice: SegmentNotice | ({ readonly type: 'wentBack' } & StepBack) | { readonly type: 'gapPassed' },
+    notice:
+      | SegmentNotice
+      | ({ readonly type: 'wentBack' } & StepBack)
+      | { readonly type: 'gapPassed' }
+      | { readonly type: 'possiblyRepeated'; readonly cause: string },
   ): void;
   /** Is called when a call to an adapter has failed and will be repeated. */
   failed(segmentId: number | undefined, error: unknown): void;
@@ -92,6 +97,8 @@ export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'>, 
   readonly isNew?: boolean;
   /** Its sends wait for their turn on a link that answers, or its next read waits for the memory budget. @internal */
   readonly limitedBy?: 'link' | 'memory';
+  /** The last time at which a limit of the remote may have deleted copies that had to be read back. @internal */
+  readonly possiblyRepeated?: { readonly atMs: number; readonly cause: string };
 }
 
 /**
@@ -124,6 +131,7 @@ export class SegmentDriver {
   readonly searches: SegmentSearches;
   readonly checker: StepBackChecker;
   private readonly first: FirstSearch;
+  private readonly deletedCopies: DeletedCopies;
   /** True until `start` has found that the source has not gone back in time. Even a drained segment may have new entries then. */
   isUnchecked = true;
   private readonly ending = sharedAbortController();
@@ -152,6 +160,9 @@ export class SegmentDriver {
     this.latestRecord = record;
     this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
     this.first = new FirstSearch(context, segment.segmentId, record);
+    this.deletedCopies = new DeletedCopies(clock, (cause) =>
+      context.notice(segment.segmentId, { type: 'possiblyRepeated', cause }),
+    );
     this.checker = new StepBackChecker(
       context,
       segment,
@@ -205,7 +216,11 @@ export class SegmentDriver {
       settled: () => this.machine.report().settled,
       onOutcome: (failure) => this.noteOutcome('read', failure),
       onPassed: () => context.notice(segment.segmentId, { type: 'gapPassed' }),
-      dispatch: (event) => this.dispatch(event),
+      dispatch: (event) => {
+        const first = this.deletedCopies.needsPublishTime && event.type === 'read' ? event.entries[0] : undefined;
+        if (first !== undefined) this.deletedCopies.judge(publishedAtMs(first) ?? 0);
+        this.dispatch(event);
+      },
     });
     const { maxEntryBytes, entryLimitName } = remote;
     this.limit = { type: 'limit', maxEntryBytes, entryLimitName };
@@ -237,6 +252,7 @@ export class SegmentDriver {
       ending: this.ending.signal,
       checker: this.checker,
       first: this.first,
+      deletedCopies: this.deletedCopies,
       dispatch: (event) => this.dispatch(event),
       onFenced: (session) => this.endAtOwnFence(session),
     });
@@ -315,6 +331,7 @@ export class SegmentDriver {
     const { segmentId, unsettledSinceMs, ...report } = this.machine.report();
     const limited = report.waitingFor.for === 'entries' ? this.reads.rateLimited : undefined;
     const failure = this.failing.get('write') ?? this.failing.get('acknowledge');
+    const possiblyRepeated = this.deletedCopies.suspicion;
     const limitedBy = this.limitedBy(report.waitingFor);
     const losses = this.checker.evidence.seals.addToLosses(report.losses);
     const measured = this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited)));
@@ -327,6 +344,7 @@ export class SegmentDriver {
       ...(measured.backlog === 0 && this.isRestoreSuspected ? {} : measured),
       ...(failure === undefined ? {} : { failure }),
       ...(limitedBy === undefined ? {} : { limitedBy }),
+      ...(possiblyRepeated === undefined ? {} : { possiblyRepeated }),
       ...(this.searches.progress === undefined ? {} : { readingBack: this.searches.progress }),
       ...(this.error === undefined ? {} : { state: 'stopped', error: this.error }),
     };

@@ -1,4 +1,4 @@
-/** Tests that a cleared backlog, and a destination that is created again alone, are reported under default settings. */
+/** Tests that a cleared backlog, expired copies, and a destination that is created again alone, are reported under default settings. */
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
@@ -51,8 +51,8 @@ async function clearBacklogs(topic: string, names = [CHECK, 'isthmus.b']): Promi
 }
 
 /** Undefined while the segment is not loaded. */
-async function storedBytes(topic: string): Promise<number | undefined> {
-  const stats = await rest(stage.a.broker, 'GET', `scalable/${topic}/segments/0/stats`).catch(() => ({}));
+async function storedBytes(topic: string, side = stage.a): Promise<number | undefined> {
+  const stats = await rest(side.broker, 'GET', `scalable/${topic}/segments/0/stats`).catch(() => ({}));
   return (stats as { storageSize?: number }).storageSize;
 }
 
@@ -112,6 +112,31 @@ it.for([
   const report = { code: 'messagesMaybeLost', cause: expect.stringContaining('an operator has moved') };
   expect(await lossesOf(program)).toMatchObject(hasTwoLedgers ? [report] : []);
 });
+
+it(
+  'possible duplicates are reported if a time to live has deleted the ledger of the pin after a crash',
+  LONG,
+  async () => {
+    const { namespace, topic } = await newTopic('expired');
+    const { broker } = stage.b;
+    const first = await stage.replicate(topic, FORTH);
+    await send(topic, 10);
+    await expectCopies(topic, 10);
+    await settle(stage, topic, first);
+    await first.kill();
+
+    await send(topic, 30);
+    await rest(broker, 'POST', `namespaces/${namespace}/messageTTL`, 5);
+    await rest(broker, 'PUT', `namespaces/${namespace}/unload`);
+    await waitFor('the ledger is deleted', async () => (await storedBytes(topic, stage.b)) === 0);
+
+    const program = await stage.replicate(topic, FORTH);
+    const report = { code: 'messagesMaybeRepeated', cause: expect.stringContaining('a time to live of 5 s') };
+    await expect
+      .poll(async () => (await program.status()).problems, { timeout: 60_000 })
+      .toContainEqual(expect.objectContaining(report));
+  },
+);
 
 async function createAgain({ admin, broker }: Side, topic: string): Promise<void> {
   await rest(broker, 'DELETE', `scalable/${topic}?force=true`);

@@ -1,7 +1,12 @@
 /** Turns the events of the supervisor into lines of the log. */
 
 import { messageOf } from '../../../../modules/errors.js';
-import { type ProblemPlace, problemPlaceText, stepBackText } from '../../../../supervisor/core/health/index.js';
+import {
+  type ProblemPlace,
+  problemPlaceText,
+  repeatText,
+  stepBackText,
+} from '../../../../supervisor/core/health/index.js';
 import { RESTORED_REMOTE } from '../../../../supervisor/core/replication/index.js';
 import type { DirectionPlace, ReplicatorEvent, SupervisorEvent } from '../../../../supervisor/runtime/index.js';
 import type { CommandNotice } from '../../operator-requests.js';
@@ -95,6 +100,8 @@ function replicatorLine(event: ReplicatorEvent, direction: DirectionPlace): LogL
       );
     case 'wentBack':
       return line('warning', stepBackText(direction, event));
+    case 'possiblyRepeated':
+      return line('warning', repeatText(direction, event));
     case 'keyOutsideRange':
       return line(
         'warning',
