@@ -126,9 +126,11 @@ it(
     await first.kill();
 
     await send(topic, 30);
+    const expiredAtMs = Date.now() + 6_000;
     await rest(broker, 'POST', `namespaces/${namespace}/messageTTL`, 5);
     await rest(broker, 'PUT', `namespaces/${namespace}/unload`);
     await waitFor('the ledger is deleted', async () => (await storedBytes(topic, stage.b)) === 0);
+    await waitFor('the backlog is older than the time to live', async () => Date.now() > expiredAtMs);
 
     const program = await stage.replicate(topic, FORTH);
     const report = { code: 'messagesMaybeRepeated', cause: expect.stringContaining('a time to live of 5 s') };
