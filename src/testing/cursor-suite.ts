@@ -208,7 +208,9 @@ export function testCursorStore(setup: CursorStoreFactory, test: RegisterTest): 
 const at = parseSourcePosition;
 
 /** The type makes this record have every field that a host's store gets. */
-const FULL_RECORD: Required<Omit<CursorRecord, 'noted' | 'range' | 'beganAtMs' | 'floors' | 'firstStart' | 'owed'>> = {
+const FULL_RECORD: Required<
+  Omit<CursorRecord, 'noted' | 'range' | 'beganAtMs' | 'floors' | 'firstStart' | 'owed' | 'leftEntry'>
+> = {
   session: 2,
   createdAtMs: 1_700_000_000_000,
   settled: at('7:12'),

@@ -35,6 +35,7 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
       | 'firstStart'
       | 'range'
       | 'owed'
+      | 'leftEntry'
     >]: fc.Arbitrary<Fields[Name]>;
   } = {
     session: fc.oneof({ withCrossShrink: true }, fc.integer({ min: 1, max: 5 }), fc.constant(Number.MAX_SAFE_INTEGER)),

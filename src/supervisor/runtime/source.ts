@@ -36,6 +36,8 @@ export interface Source
   prepare(): Promise<void>;
   /** The source keeps acknowledged entries until a check has found their copies. */
   readonly checked: ((cursors: ReadonlyMap<number, CursorRecord>, agoMs: number) => Promise<void>) | undefined;
+  /** An operator can clear the subscription without a trace, so a process that stops leaves one entry unacknowledged. */
+  readonly leaveEntry: ((segmentId: number, position: SourcePosition) => Promise<boolean>) | undefined;
   /** An earlier cursor, which can show that a restored remote has the entries that the source has deleted. */
   lastedCursor(segmentId: number): Promise<Pick<CursorRecord, 'settled' | 'lastCopies'> | undefined>;
   /** Publish times show which entries a restored source had before its restore. Without it, its backlog counts as new. */
@@ -105,6 +107,9 @@ export function withCapabilities(port: EntrySource, clock: Clock = systemClock):
     },
     get checked() {
       return optional('checked');
+    },
+    get leaveEntry() {
+      return optional('leaveEntry');
     },
     lastedCursor: method('lastedCursor', async () => undefined),
     setsPublishTimes: port.setsPublishTimes === true,

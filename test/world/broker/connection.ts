@@ -142,6 +142,7 @@ export class Connection implements Peer {
     else if (command.subscribe) consumers.open(command.subscribe);
     else if (command.flow) consumers.flow(command.flow);
     else if (command.ack) consumers.acknowledge(command.ack);
+    else if (command.seek) consumers.seek(command.seek);
     else if (command.getLastMessageId) consumers.tellLast(command.getLastMessageId);
     else if (command.closeConsumer) consumers.close(command.closeConsumer);
     else if (command.layoutLookup) watches.watchLayout(command.layoutLookup);

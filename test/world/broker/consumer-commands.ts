@@ -99,6 +99,18 @@ export class ConsumerCommands {
     connection.write({ ackResponse: { consumerId, requestId, error, message } });
   }
 
+  /** The consumer is closed before the answer. */
+  seek({ consumerId, requestId, messageId }: Body<'seek'>): void {
+    const { connection } = this;
+    const open = this.consumers.get(consumerId);
+    if (open === undefined) return connection.refuse(requestId, new Refusal(CODE.metadata, 'Consumer not found'));
+    const { topic, subscription } = open;
+    const position = fromMessageId(messageId);
+    connection.trace(() => `seeks to ${showPosition(position)} for ${subscription.name} of ${topic.name}`);
+    subscription.seek(position);
+    connection.write({ success: { requestId } });
+  }
+
   tellLast({ consumerId, requestId }: Body<'getLastMessageId'>): void {
     const { connection } = this;
     const open = this.consumers.get(consumerId);

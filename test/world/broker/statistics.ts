@@ -111,7 +111,7 @@ export function topicStatistics(topic: Topic, query = new URLSearchParams()): ob
 
 /** Those of a segment lack the counters and timestamps of a classic topic. */
 export function segmentStatistics(topic: Topic): object {
-  const isClassic = (key: string) => /(Counter|Timestamp|^totalMsgExpired)$/.test(key);
+  const isClassic = (key: string) => /(Counter|Timestamp|^totalMsgExpired|^replicated)$/.test(key);
   return JSON.parse(JSON.stringify(topicStatistics(topic), (key, value) => (isClassic(key) ? undefined : value)));
 }
 

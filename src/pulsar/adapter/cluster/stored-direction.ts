@@ -1,7 +1,8 @@
 /** Resets or removes the subscriptions, cursors and pauses of one direction of a topic. */
 
-import { RETRY, retry, systemTimer } from '../../../platform/index.js';
-import { resetChanges } from '../../../supervisor/core/replication/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import { orUndefined, RETRY, retry, systemClock, systemTimer, within } from '../../../platform/index.js';
+import { leftEntryOf, resetChanges } from '../../../supervisor/core/replication/index.js';
 import type { CursorRecord } from '../../../supervisor/ports/index.js';
 import type { KeptBacklog } from '../../../supervisor/ports/private/index.js';
 import type { PulsarAdmin } from '../admin/index.js';
@@ -11,16 +12,19 @@ import { ClassicLayouts, PulsarLayouts } from '../layout/index.js';
 import { findTopic, MoveRecords, quotaFaults, setProducing } from '../move/index.js';
 import { type Consumer, isTaken, type PulsarClient, reasonOf } from '../protocol/index.js';
 import { entryAt, lastEntryOf } from '../reading/index.js';
-import { pulsarSource } from '../source/index.js';
+import { type PulsarSource, pulsarSource } from '../source/index.js';
 import type { StoreName } from '../state/index.js';
 import { segmentTopicsOf } from '../subscriptions/index.js';
 import { directionNames, keeperOf, required, rewindSubscription, startMarkOf, topicRequests } from '../topic/index.js';
 
 type End = Pick<PulsarConnection, 'admin' | 'client' | 'state'>;
 type TopicNames = { readonly source: string; readonly destination: string };
+type LeftEntry = { readonly segmentId: number; readonly position: SourcePosition; readonly record: CursorRecord };
 
 /** The time that a split, a merge or a change of buckets gets to complete. A broker does not show one that is in progress. */
 const LAYOUT_CHANGE_MS = 1_000;
+/** A count of the backlog does not wait longer for the cursors on the destination. */
+const CURSORS_MS = 5_000;
 
 interface DirectionRecordsOptions {
   /** The name of the topic, `tenant/namespace/name`. */
@@ -63,14 +67,42 @@ export class DirectionRecords {
     this.startMark = startMarkOf(subscription);
   }
 
-  /** The number of entries that the source keeps for this direction; `none` if it has no subscription for it. */
+  /** The number of unreplicated entries that the source keeps for this direction; `none` if it has no subscription for it. */
   async backlog(): Promise<KeptBacklog> {
     const found = await this.source?.admin.subscriptions((await this.topics()).source);
     if (found === undefined || found.type === 'notFound') return 'none';
     if (found.type !== 'ok') return 'unknown';
     const own = found.value.get(this.subscription);
     if (own === undefined) return 'none';
-    return own.unavailable.length > 0 ? 'unknown' : [...own.backlogs.values()].reduce((sum, one) => sum + one, 0);
+    if (own.unavailable.length > 0) return 'unknown';
+    const left = await orUndefined(() => within(systemClock, CURSORS_MS, () => this.leftEntries(own.backlogs)));
+    return [...own.backlogs.values()].reduce((sum, one) => sum + one, 0) - (typeof left === 'object' ? left.length : 0);
+  }
+
+  /** The replicated entries that stopped processes have left in the backlog. */
+  private async leftEntries(backlogs: ReadonlyMap<number, number>): Promise<readonly LeftEntry[]> {
+    if (this.destination === undefined || [...backlogs.values()].every((entries) => entries === 0)) return [];
+    return [...(await this.destination.state.cursors(this.store).load())].flatMap(([segmentId, record]) => {
+      const position = backlogs.get(segmentId) ? leftEntryOf(record) : undefined;
+      return position === undefined ? [] : { segmentId, position, record };
+    });
+  }
+
+  /** Without their cursors, these entries would be sent again if the destination has deleted their copies. */
+  private async acknowledgeLeftEntries(end: End, topic: string): Promise<void> {
+    const found = await end.admin.subscriptions(topic);
+    if (found.type === 'notFound') return;
+    const left = await this.leftEntries(
+      required(found, 'the statistics').get(this.subscription)?.backlogs ?? new Map(),
+    );
+    if (left.length === 0) return;
+    await this.withSource(end, topic, async (source) => {
+      for (const { segmentId, position, record } of left) {
+        // After a restore, or in a new topic, the position can be that of an entry that was never copied.
+        if (record.lastRead && (await source.holds?.(segmentId, record.lastRead)))
+          await source.acknowledge(segmentId, position);
+      }
+    });
   }
 
   /** True if a replicator reads through the subscription on the source. */
@@ -84,6 +116,7 @@ export class DirectionRecords {
     const { source } = this;
     const topics = await this.topics();
     if (start === undefined || source === undefined) {
+      if (source !== undefined) await this.acknowledgeLeftEntries(source, topics.source);
       await this.unsubscribeAll(topics, []);
       return this.forget(resetChanges);
     }
@@ -235,23 +268,35 @@ export class DirectionRecords {
     }
   }
 
-  private async subscribeAtEnd({ admin, client }: End): Promise<void> {
-    const { subscription, options } = this;
+  private async subscribeAtEnd(end: End): Promise<void> {
+    const { subscription } = this;
+    const { admin, client } = end;
     const { source: topic } = await this.topics();
+    await this.withSource(end, topic, async (source) => {
+      await source.startAtEnd?.();
+      // A process that was not halted in time may have created the subscription again, at the start of the active segments.
+      const backlogs = required(await admin.subscriptions(topic), 'the statistics').get(subscription)?.backlogs;
+      for (const [segmentId, name] of await segmentTopicsOf({ admin, client, topic })) {
+        if (backlogs?.get(segmentId) === 0) continue;
+        const last = entryAt(await lastEntryOf(client, name, `${subscription}.read`));
+        if (last !== undefined) await source.acknowledge(segmentId, last);
+      }
+    });
+  }
+
+  private async withSource(
+    { admin, client }: End,
+    topic: string,
+    work: (source: PulsarSource) => Promise<void>,
+  ): Promise<void> {
+    const { subscription, options } = this;
     const layouts = isClassic(topic)
       ? new ClassicLayouts(admin, topic, required(await admin.layout(topic), topic), () => undefined)
       : new PulsarLayouts({ client, topic });
     const requests = topicRequests(admin, topic);
     const source = pulsarSource({ client, cluster: options.from, topic, subscription, requests, layouts });
     try {
-      await source.startAtEnd?.();
-      // A process that was not halted in time may have created the subscription again, at the start of the active segments.
-      const backlogs = required(await admin.subscriptions(topic), 'the statistics').get(subscription)?.backlogs;
-      for (const [segmentId, name] of await segmentTopicsOf({ admin, client, topic })) {
-        if (backlogs?.get(segmentId) === 0) continue;
-        const end = entryAt(await lastEntryOf(client, name, `${subscription}.read`));
-        if (end !== undefined) await source.acknowledge(segmentId, end);
-      }
+      await work(source);
     } finally {
       await Promise.all([source.close(), layouts.close()]);
     }

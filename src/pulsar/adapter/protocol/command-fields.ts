@@ -169,6 +169,11 @@ const ackResponse = message({
 
 const reachedEndOfTopic = message({ consumerId: required(1, uint64) });
 
+const seek = message({
+  consumerId: required(1, uint64),
+  requestId: required(2, uint64),
+  messageId: required(3, messageId),
+});
 const getLastMessageId = message({ consumerId: required(1, uint64), requestId: required(2, uint64) });
 
 const lastMessageId = message({
@@ -280,6 +285,7 @@ export const COMMANDS = {
   lookup: optional(23, lookup),
   lookupResponse: optional(24, lookupResponse),
   reachedEndOfTopic: optional(27, reachedEndOfTopic),
+  seek: optional(28, seek),
   getLastMessageId: optional(29, getLastMessageId),
   lastMessageId: optional(30, lastMessageId),
   getSchema: optional(34, getSchema),

@@ -9,6 +9,7 @@ import type {
   AckType,
   Consumer,
   ConsumerEvents,
+  EntryPosition,
   LastMessageIdResult,
   Refusal,
   SubscribeOptions,
@@ -120,6 +121,14 @@ class ConnectedConsumer extends TopicEndpoint<ConsumerEvents> implements Consume
       last: positionOf(lastMessageId),
       markDelete: positionOf(consumerMarkDeletePosition),
     };
+  }
+
+  async seek({ ledgerId, entryId }: EntryPosition): Promise<{ type: 'answered' } | Refusal> {
+    if (this.state !== 'open') return NOT_OPEN;
+    const result = await this.request('a seek', 'success', (requestId) => ({
+      seek: { consumerId: this.id, requestId, messageId: { ledgerId, entryId } },
+    }));
+    return result.type === 'answered' ? { type: 'answered' } : result;
   }
 
   answered(result: RequestResult<'success'>): SubscribeResult {

@@ -308,6 +308,8 @@ export interface Consumer {
   /** Acknowledges entries, and resolves when the broker has answered. A crash of the broker may still undo this. */
   ackAnswered(type: AckType, positions: readonly AckPosition[]): Promise<{ readonly type: 'answered' } | Refusal>;
   lastMessageId(): Promise<LastMessageIdResult>;
+  /** Makes an entry the first unacknowledged one. The broker closes the consumer, and stores the position before it answers. @internal */
+  seek?(position: EntryPosition): Promise<{ readonly type: 'answered' } | Refusal>;
   close(): Promise<void>;
 }
 

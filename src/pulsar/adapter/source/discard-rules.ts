@@ -78,6 +78,23 @@ export async function discardRulesOf(
   return isComplete ? rules : [...rules, { cause: `${UNREADABLE_LIMITS}: ${right}`, beforeMs: nowMs }];
 }
 
+/**
+ * True if an entry can stay unacknowledged for any time. A time to live would delete it, and a quota by age would evict it or block
+ * producers. False if the limits of the topic, `tenant/namespace/name`, cannot be read.
+ */
+export async function mayLeaveEntries(admin: PulsarAdmin, topic: string): Promise<boolean> {
+  const [ttl, quota, inherited] = await Promise.all([
+    ownPolicies(admin, topic, [policyNamed('messageTTL')]),
+    ownPolicies(admin, topic, [policyNamed('backlogQuota for age')]),
+    readNamespace(admin, namespaceOf(topic), (namespace, defaults) => ({ namespace, defaults })),
+  ]);
+  if (ttl.type !== 'ok' || quota.type !== 'ok' || inherited.type !== 'ok') return false;
+  const { namespace, defaults } = inherited.value;
+  const applied = namespace && appliedPolicies(namespace, new Map([...ttl.value, ...quota.value]));
+  const hasNoAgeQuota = backlogQuotasOf(applied, defaults).every((one) => one !== 'unknown' && one.seconds === 0);
+  return hasNoAgeQuota && limitsOf(applied, defaults).messageTtlSeconds === 0;
+}
+
 /** A partition of a classic topic counts the expired messages of each subscription until its next unload. A segment shows no such count. */
 export async function countedExpiry(
   admin: PulsarAdmin,

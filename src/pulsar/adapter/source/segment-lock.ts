@@ -52,17 +52,22 @@ const SEEN_ENTRIES = 4;
 export async function lockSegment(options: SegmentLockOptions): Promise<SegmentLock | Refusal> {
   const { client, topic, subscription, startsAtEnd = false } = options;
   const { promise: lost, resolve: end } = Promise.withResolvers<string>();
+  let lock: SegmentLock | undefined;
   const result = await client.subscribe(
     { topic, subscription, durable: true, ...(startsAtEnd && { startsAtEnd }) },
-    { onEntry: () => undefined, onClosed: (closed) => end(reasonOf(closed)) },
+    { onEntry: () => undefined, onClosed: (closed) => lock?.isLeaving || end(reasonOf(closed)) },
   );
-  return result.type === 'subscribed' ? new SegmentLock(result.consumer, lost, options) : result;
+  if (result.type !== 'subscribed') return result;
+  lock = new SegmentLock(result.consumer, lost, options);
+  return lock;
 }
 
 export class SegmentLock implements GapFinder {
   feed: Feed;
   /** The first entry that this lock has returned. */
   first: SourcePosition | undefined;
+  /** True from the seek of `leaveEntry` on, for which the broker closes the consumer. */
+  isLeaving = false;
   /** The highest entry that the subscription has acknowledged, also if the broker or an operator has moved it there. */
   private acknowledged: SourcePosition | undefined;
   /** The position up to which the replicator needs no entries. */
@@ -269,6 +274,16 @@ export class SegmentLock implements GapFinder {
       result.type === 'answered' || (result.type === 'refused' && !isAfter(position, await this.markDelete()));
     if (!isDone) throw new Error(`acknowledging ${this.options.topic}: ${reasonOf(result)}`);
     this.acknowledged = later(position, this.acknowledged);
+  }
+
+  async keeps(position: SourcePosition): Promise<boolean> {
+    return isAfter(position, await this.deletedUpTo());
+  }
+
+  /** See `EntrySource.leaveEntry`. A seek also succeeds if the broker has just deleted the entry. */
+  async leaveEntry(position: SourcePosition): Promise<boolean> {
+    this.isLeaving = true;
+    return (await this.consumer.seek?.(position))?.type === 'answered' && this.keeps(position);
   }
 
   /**

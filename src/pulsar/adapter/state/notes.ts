@@ -9,6 +9,7 @@ import { orUndefined } from '../../../platform/index.js';
 import { flag, integer, optional, position, record, versioned } from '../../../supervisor/core/forms/index.js';
 import {
   type Evidence,
+  isNotedAsLeft,
   KEPT_PRUNED,
   noteOf,
   type SourceNote,
@@ -30,6 +31,7 @@ const NOTE = versioned(
     ...{ first: optional(position), stored: optional(position), last: optional(position) },
     lastRead: optional(record({ position, checksum: optional(integer) })),
     isShared: optional(flag),
+    isLeft: optional(flag),
   }),
 );
 const MISSING = versioned('a note in the state topic', 1, record<{ atMs: number }>({ atMs: integer }));
@@ -71,7 +73,7 @@ export class StateNotes {
     return named.some((one) => one.checksum === checksum && isSameEntry(one.position, position));
   }
 
-  /** Extends the note of a segment, unless it covers the given one already. */
+  /** Extends the note of a segment, unless it covers the given one already and has the same `isLeft`. */
   async write(note: Stored): Promise<void> {
     const { segmentId, session } = note;
     this.waiting.set(segmentId, note);
@@ -82,7 +84,11 @@ export class StateNotes {
     const others = this.known(`${segmentId}.`);
     const known = noteOf(others, segmentId, note.createdAtMs);
     // Earlier releases do not see a shared note, so it cannot stand for another one.
-    if (known !== undefined && !known.isShared && hasReached(known.last, note.last)) return;
+    if (known !== undefined && !known.isShared && hasReached(known.last, note.last)) {
+      if (isNotedAsLeft(others, segmentId, note.createdAtMs) === (note.isLeft === true)) return;
+      await this.append(keyOf(note), NOTE.format({ ...known, segmentId, session, isLeft: note.isLeft }));
+      return this.deleteSoon(others.filter((one) => one.session < session));
+    }
     const first = known?.first && note.first ? earliest(known.first, note.first) : (known?.first ?? note.first);
     const value = NOTE.format({
       ...note,

@@ -6,6 +6,7 @@ export * from './continuity/facts.js';
 export * from './continuity/forgotten-sources.js';
 export * from './continuity/heirs.js';
 export * from './continuity/last-copy-fate.js';
+export * from './continuity/left-entry.js';
 export * from './continuity/numbering.js';
 export * from './continuity/past-limits.js';
 export * from './continuity/pruned.js';

@@ -220,7 +220,8 @@ export class TopicReplicator implements Run {
   }
 
   async stop(): Promise<void> {
-    for (const driver of this.segments.values()) driver.dispatch({ type: 'stop' });
+    const leavesEntries = this.ports.processStopping?.aborted === true && this.options.move === undefined;
+    for (const driver of this.segments.values()) driver.stop(leavesEntries);
     const ended = this.tasks.stop();
     if ((await within(this.clock, this.options.stopTimeoutMs ?? 30_000, () => ended)) === 'late') this.abandon();
   }

@@ -45,6 +45,8 @@ export interface ReplicatorPorts {
   readonly link?: SharedLink | undefined;
   /** @internal */
   readonly laggingPolls?: PollQuota | undefined;
+  /** @internal Aborts when the whole process begins to stop. */
+  readonly processStopping?: AbortSignal;
   /** The clock for timers and timestamps; default: the system clock. */
   readonly clock?: Clock;
   /** The source of random numbers; default: `Math.random`. */

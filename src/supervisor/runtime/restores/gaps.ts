@@ -53,6 +53,7 @@ const CAUSES: Partial<Record<Fact<'cursor'>, string>> = {
 
 const TRACES: Partial<Record<Fact<'trace'>, string>> = {
   read: 'the backlog of the subscription was cleared or skipped',
+  moved: 'the backlog of the subscription was cleared or skipped while isthmus was stopped',
   numbers:
     'the sequence ids of a producer jump there, so the backlog of the subscription was probably cleared or skipped',
 };

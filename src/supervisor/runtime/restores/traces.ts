@@ -2,7 +2,7 @@
 
 import { hasReached, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import { within } from '../../../platform/index.js';
-import { type Fact, type Numbering, skipsNumbers } from '../../core/replication/index.js';
+import { type Fact, isStillLeft, type Numbering, skipsNumbers } from '../../core/replication/index.js';
 import type { Clock, CursorRecord, StoredEntry } from '../../ports/index.js';
 import type { Source } from '../source.js';
 
@@ -11,7 +11,7 @@ interface Ports {
   readonly clock: Clock;
 }
 
-/** The range begins after `from`. */
+/** The range begins after `from`. The record names a left entry only if the source has deleted that entry. */
 interface Place {
   readonly segmentId: number;
   readonly record: CursorRecord;
@@ -28,6 +28,8 @@ const READ_MS = 5_000;
 export async function traceIn(ports: Ports, place: Place, upTo?: SourcePosition): Promise<Fact<'trace'>> {
   const { segmentId, record, from } = place;
   const { lastRead, incompleteUpTo } = record;
+  const notes = record.leftEntry && (await ports.source.notes?.load());
+  if (notes !== undefined && isStillLeft(segmentId, record, notes)) return 'moved';
   if (lastRead === undefined) return 'none';
   const isInRange = isAfter(lastRead.position, from) && (upTo === undefined || hasReached(upTo, lastRead.position));
   if (isInRange) return 'read';

@@ -47,6 +47,8 @@ export interface WatchedSegment {
   passedEntries(): number;
   /** How many of them are not acknowledged yet, because only shared cursor writes cover them. */
   sharedEntries(): number;
+  /** 1 while the entry that the previous process has left waits for its acknowledgement, otherwise 0. */
+  leftEntries?(): number;
   /** The latest publish time that a read has ended with. */
   publishedUpToMs(): number | undefined;
   /** The position up to which the stored cursor says that the source has nothing more to read, if that is after its entries. */
@@ -247,7 +249,8 @@ export class BacklogWatch {
     const askedAtMs = this.clock.now();
     try {
       const unacknowledged = await this.source.backlog(this.segment.segmentId);
-      const reported = Math.max(0, unacknowledged - this.segment.sharedEntries());
+      const replicated = this.segment.sharedEntries() + (this.segment.leftEntries?.() ?? 0);
+      const reported = Math.max(0, unacknowledged - replicated);
       if (query === this.query && this.isStillResending()) {
         this.entries = reported + Math.max(1, this.segment.report().unsettledEntries);
         this.failure = undefined;

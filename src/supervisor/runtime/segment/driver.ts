@@ -32,6 +32,7 @@ import {
   SegmentTrace,
   type StepBack,
   stepBack,
+  withOpenClearing,
 } from '../../core/replication/index.js';
 import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
 import { DeletedCopies } from '../recovery/deleted-copies.js';
@@ -39,6 +40,7 @@ import { FirstSearch, type FirstSearchContext } from '../recovery/first-search.j
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
 import { ConfirmedCursors } from '../recovery/sessions.js';
 import { type CheckerContext, StepBackChecker } from '../restores/checker.js';
+import { clearedUpTo, leaveEntry } from '../restores/left-entry.js';
 import { sharedPosition } from '../restores/shared-notes.js';
 import { witnessedOpen } from '../restores/witnessed-producers.js';
 import type { SharedLimit } from '../shared-limit.js';
@@ -149,6 +151,12 @@ export class SegmentDriver {
   readonly identity: SegmentIdentity;
   /** The cursor record that was stored last, or the one with which this driver began. */
   latestRecord: CursorRecord;
+  /** See `withOpenClearing`. */
+  private clearedUpTo: SourcePosition | undefined;
+  private leavesEntry = false;
+  /** The latest acknowledgement, and what the end of the segment waits for. Neither rejects. */
+  private acknowledging: Promise<void> | undefined;
+  private leaving: Promise<void> | undefined;
 
   constructor(
     private readonly segment: SourceSegment,
@@ -195,6 +203,7 @@ export class SegmentDriver {
       report: () => this.machine.report(),
       passedEntries: () => this.machine.passedEntries,
       sharedEntries: () => this.machine.sharing.entries,
+      leftEntries: () => (this.knowsStart && this.latestRecord.leftEntry && this.clearedUpTo === undefined ? 1 : 0),
       publishedUpToMs: () => this.checker.evidence.lastRead?.publishedUpToMs,
       emptyUpTo: () => this.latestRecord.emptyUpTo,
       isIdle: () => this.isIdle,
@@ -211,7 +220,7 @@ export class SegmentDriver {
     this.reads = new SegmentReads(context, segment.segmentId, {
       checker: this.checker,
       backlog: this.backlog,
-      latestRecord: () => this.latestRecord,
+      latestRecord: () => withOpenClearing(this.latestRecord, this.clearedUpTo),
       isForNew: (readId) => this.machine.reads.isForNew(readId),
       settled: () => this.machine.report().settled,
       onOutcome: (failure) => this.noteOutcome('read', failure),
@@ -381,6 +390,19 @@ export class SegmentDriver {
     this.machine.tell({ type: 'writeFenced', session }, this.context.clock.now());
   }
 
+  /** Waits for the sends in flight, and stores the cursor. With `leavesEntry`, the last settled entry then stays unacknowledged. */
+  stop(leavesEntry: boolean): void {
+    this.leavesEntry = leavesEntry;
+    this.dispatch({ type: 'stop' });
+  }
+
+  private get mayLeaveEntry(): boolean {
+    const { source, sourceLayout } = this.context;
+    const isActive = sourceLayout()?.segments.get(this.segment.segmentId)?.state === 'active';
+    const isStored = this.latestRecord !== this.record && !this.failing.has('write');
+    return source.leaveEntry !== undefined && isActive && isStored && !this.backlog.isResending;
+  }
+
   /** Ends immediately, without waiting for the results of sends and without storing the cursor. */
   abandon(): void {
     this.backlog.abandon();
@@ -395,10 +417,12 @@ export class SegmentDriver {
     try {
       // A cursor that has gone back shows only if the position is exact.
       const exact = { isStart: record.settled !== undefined };
-      const [acknowledged] = await Promise.all([
+      const [acknowledged, cleared] = await Promise.all([
         this.machine.isDrained ? undefined : context.source.acknowledged(segment.segmentId, exact),
+        clearedUpTo(context.source, segment.segmentId, record),
         this.isUnchecked && this.checker.checkSource(),
       ]);
+      this.clearedUpTo = cleared;
       this.isUnchecked = false;
       if (this.machine.isDrained) return this.finishDrained();
       const known = later(acknowledged, readFromOf(record));
@@ -511,10 +535,11 @@ export class SegmentDriver {
       case 'release':
         return this.permits.release();
       case 'write':
-        void this.write(this.withCatchUp(this.checker.evidence.addTo(this.first.addTo(effect.record))));
+        void this.write(this.completed(effect.record));
         return;
       case 'acknowledge':
-        void this.backlog.acknowledge(effect.position);
+        // A successor would take the deletion of the left entry for a cleared backlog. The next write acknowledges again.
+        if (this.latestRecord.leftEntry === undefined) this.acknowledging = this.backlog.acknowledge(effect.position);
         return;
       case 'translate':
         void this.translate(effect.version, effect.bytes);
@@ -523,8 +548,11 @@ export class SegmentDriver {
         return this.timer.set(Math.min(effect.atMs, this.context.clock.now() + MAX_WAIT_MS));
       case 'notice':
         return context.notice(segment.segmentId, effect.notice);
-      case 'drained':
       case 'stopped':
+        if (this.leavesEntry && this.mayLeaveEntry)
+          this.leaving = leaveEntry(context, segment.segmentId, this.latestRecord, this.acknowledging);
+        return;
+      case 'drained':
         return;
     }
   }
@@ -536,7 +564,7 @@ export class SegmentDriver {
     this.timer.clear();
     this.reads.close();
     this.permits.release();
-    void this.producers.closeAll().then(() => this.end.resolve(end));
+    void Promise.all([this.producers.closeAll(), this.leaving]).then(() => this.end.resolve(end));
   }
 
   private async open(effect: Extract<SegmentEffect, { type: 'open' }>): Promise<void> {
@@ -559,6 +587,11 @@ export class SegmentDriver {
       this.failed('open', error);
       this.dispatch({ type: 'openFailed', laneId, failure: { type: 'unavailable', reason: messageOf(error) } });
     }
+  }
+
+  private completed(record: CursorRecord): CursorRecord {
+    const withEvidence = this.checker.evidence.addTo(this.first.addTo(record));
+    return this.withCatchUp(withOpenClearing(withEvidence, this.clearedUpTo));
   }
 
   /** With notes, this time decides whether a gap is reported. An empty window does not prove that no backlog waits. */

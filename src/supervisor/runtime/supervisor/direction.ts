@@ -210,11 +210,11 @@ export class Direction implements DirectionControl {
       // Do not start a replicator that was replaced while it connected: it could send entries during a halt.
       if (signal.aborted) return undefined;
       const { source, remote, cursors, schemas, remoteNames } = connection;
-      const { slowPath, threads, memory, laggingPolls, clock, random } = context;
+      const { slowPath, threads, memory, laggingPolls, stopping: processStopping, clock, random } = context;
       const shared = { slowPath, threads, memory, laggingPolls, link: context.links.get(place.to), rate: this.rate };
       const trace = context.options.trace?.(place);
       const replicator = createReplicator(
-        { source, remote, cursors, ...(schemas && { schemas }), ...shared, clock, random },
+        { source, remote, cursors, ...(schemas && { schemas }), ...shared, processStopping, clock, random },
         {
           stopTimeoutMs: STOP_TIMEOUT_MS,
           ...context.options.replicator,

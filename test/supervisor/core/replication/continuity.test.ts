@@ -23,7 +23,7 @@ const VALUES = {
   cursor: ['current', 'outdated', 'behind', 'overtaken', 'unknown'],
   limit: ['none', 'struck', 'unreadable'],
   absence: ['brief', 'long'],
-  trace: ['read', 'numbers', 'none'],
+  trace: ['read', 'moved', 'numbers', 'none'],
 } as const satisfies { [Name in FactName]: readonly ContinuityFacts[Name][] };
 
 /** Each question with each combination of its facts. */

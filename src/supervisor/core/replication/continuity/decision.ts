@@ -35,8 +35,11 @@ export interface ContinuityFacts {
   readonly limit?: 'none' | 'struck' | 'unreadable';
   /** `brief`: the segment is known to have had no further entry less than two minutes ago. */
   readonly absence?: 'brief' | 'long';
-  /** A sign that the range had entries. `read`: a process has read one. `numbers`: the sequence ids of a producer jump across it. */
-  readonly trace?: 'read' | 'numbers' | 'none';
+  /**
+   * A sign that the range had entries. `read`: a process has read one. `moved`: the source has deleted the entry before it, which a
+   * stop had left unacknowledged. `numbers`: the sequence ids of a producer jump across it.
+   */
+  readonly trace?: 'read' | 'moved' | 'numbers' | 'none';
 }
 
 export type FactName = keyof ContinuityFacts;
@@ -103,6 +106,7 @@ export const CONTINUITY: readonly Verdict[] = [
   row({ gap: ['unknown', 'beginning'], cursor: ['behind'] }, 'maybeLost', 'the destination was restored'),
   row({ gap: ['unknown'], cursor: ['overtaken'] }, 'maybeLost', 'a limit or an operator has moved the subscription'),
   row({ gap: ['unknown'], cursor: ['current'], trace: ['read'] }, 'maybeLost', 'an entry of the range was read'),
+  row({ gap: ['unknown'], cursor: ['current'], trace: ['moved'] }, 'maybeLost', 'an unacknowledged entry is deleted'),
   row(
     { gap: ['unknown'], cursor: ['current'], trace: ['numbers'] },
     'maybeLost',

@@ -59,6 +59,7 @@ export function entryFact({ position, checksum }: Evidence, found: StoredEntry |
  * restore of the destination takes the cursor back. So each shows the restore of the other, even after all entries are deleted.
  */
 export interface SourceNote {
+  readonly session?: number;
   readonly createdAtMs: number;
   /** The first entry that was read, and the furthest position of the cursor. */
   readonly first?: SourcePosition | undefined;
@@ -69,6 +70,8 @@ export interface SourceNote {
   readonly lastRead?: Evidence | undefined;
   /** True if the note belongs to a shared cursor write, after which the source is not acknowledged. */
   readonly isShared?: boolean | undefined;
+  /** True if the cursor has `leftEntry`. */
+  readonly isLeft?: boolean | undefined;
 }
 
 /** A segment id can have several notes, of several processes or topics. */

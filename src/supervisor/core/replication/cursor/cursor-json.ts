@@ -93,6 +93,7 @@ const CURSOR = versioned(
     firstStart: plain((json) => (json === 'foundNoCopy' || json === 'wentFurther' ? json : undefined)),
     lastRead: PROGRESS.lastRead,
     noted: PROGRESS.noted,
+    leftEntry: optional(position),
     beganAtMs: optional(integer),
     range: optional(range),
     lastCopies: PROGRESS.lastCopies,

@@ -166,6 +166,11 @@ export interface CursorRecord {
   };
   /** The position that the note on the source has at least. A store may leave the field out. @internal */
   readonly noted?: SourcePosition;
+  /**
+   * A process has stopped, and the source has confirmed that this settled entry is unacknowledged. If a store
+   * leaves the field out, a cleared backlog may go unnoticed. @internal
+   */
+  readonly leftEntry?: SourcePosition;
   /** See `copyRunOf`. A store may leave the field out. @internal */
   readonly copyRun?: CopyRun;
   /** See `owedIn`. If a store leaves the field out, the audit can miss that the source has deleted entries. @internal */
