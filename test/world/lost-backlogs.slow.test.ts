@@ -1,22 +1,35 @@
 /** An operator clears a backlog, deletes a topic, or restores a cluster. Each loss must be healed or reported. */
-import { describe, expect, it } from 'vitest';
-import { createSupervisor, type Supervisor, type SupervisorSettings } from '../../src/index.js';
+import { describe, expect, it, vi } from 'vitest';
+import { createSupervisor, type Supervisor, type SupervisorOptions, type SupervisorSettings } from '../../src/index.js';
 import { PulsarConnection, supervisedCluster } from '../../src/pulsar/adapter/cluster/index.js';
+import { pulsarOperations } from '../../src/pulsar/adapter/cluster/operations.js';
+import type { StoredDirection } from '../../src/supervisor/ports/private/index.js';
 import { CODECS } from './actors/product.js';
-import type { Broker } from './broker/broker.js';
+import type { Broker, BrokerSettings } from './broker/broker.js';
 import { type Disk, segmentName } from './broker/disk.js';
 import { readEntry, writeEntry } from './broker/entries.js';
 import { addressesOf, onModels } from './on-model.js';
 import { furnish } from './plan/furnish.js';
+import { NAMESPACE } from './plan/mix.js';
 import { PLAIN, TOPIC } from './plan/plain.js';
 
 const SETTINGS: SupervisorSettings = { topics: { [TOPIC]: { directions: [['a', 'b']], convergeLayouts: false } } };
+const STOP_MS = 3_000;
 
 const wait = (seconds: number) => new Promise((resolve) => setTimeout(resolve, seconds * 1_000));
 
-function cluster(name: string) {
+function connection(name: string) {
   const { serviceUrl, adminUrl } = addressesOf(name);
-  return supervisedCluster(new PulsarConnection({ name, serviceUrls: [serviceUrl], adminUrls: [adminUrl] }));
+  return new PulsarConnection({ name, serviceUrls: [serviceUrl], adminUrls: [adminUrl] });
+}
+
+const cluster = (name: string) => supervisedCluster(connection(name));
+
+/** Acts as a command does while no process runs. */
+async function withDirection(work: (direction: StoredDirection) => Promise<void>): Promise<void> {
+  const clusters = new Map(['a', 'b'].map((name) => [name, connection(name)]));
+  await work(pulsarOperations(clusters, 'isthmus').direction({ topic: TOPIC, from: 'a', to: 'b' }));
+  await Promise.all(Array.from(clusters.values(), (one) => one.close()));
 }
 
 /** Without a reader, the supervisor prints its events. */
@@ -33,6 +46,9 @@ function lastSegment(broker: Broker) {
   return broker.topic(segmentName(TOPIC, segment)) ?? expect.unreachable();
 }
 
+const backlogOf = (broker: Broker) => lastSegment(broker).subscriptions.get('isthmus.b')?.backlog;
+const policiesOf = ({ disk }: Broker) => disk.namespaces.get(NAMESPACE) ?? expect.unreachable();
+
 function createAgain(broker: Broker): void {
   broker.controller.delete(TOPIC, true);
   broker.controller.create(TOPIC, 1);
@@ -46,8 +62,8 @@ async function restart(broker: Broker, disk = broker.disk, downSeconds = 5): Pro
 }
 
 /** Plays a story, in which a number is a pause in seconds. Returns how many messages `b` has then, and the problems. */
-function outcomeOf(story: string) {
-  return onModels({ a: {}, b: {} }, async ({ a, b }) => {
+function outcomeOf(story: string, source: Partial<BrokerSettings> = {}) {
+  return onModels({ a: source, b: {} }, async ({ a, b }) => {
     for (const broker of [a, b]) furnish(broker, PLAIN);
     for (const { controller } of [a, b]) controller.create(TOPIC, 1);
     subscribe(b);
@@ -56,14 +72,37 @@ function outcomeOf(story: string) {
     let supervisor: Supervisor | undefined;
     const running = () => supervisor ?? expect.unreachable();
     const producer = { sent: 0, sequenceId: 0, step: 1 };
-    const start = () => {
-      supervisor = createSupervisor({ clusters: ['a', 'b'].map(cluster) }, { ...SETTINGS, codecs: CODECS });
+    const start = (settings: Partial<SupervisorOptions> = {}) => {
+      const options = { ...SETTINGS, codecs: CODECS, ...settings };
+      supervisor = createSupervisor({ clusters: ['a', 'b'].map(cluster) }, options);
       void readEvents(supervisor);
       return supervisor.start();
     };
     const steps = {
       start: () => Promise.all([start(), wait(15)]),
       stop: () => running().stop(),
+      startSleepy: () => Promise.all([start({ sleepAfterMs: 20_000 }), wait(15)]),
+      deselect: () => running().change({ topics: {} }),
+      /** The admin API of the source stops answering just before the stop. */
+      async stopWithoutLimits() {
+        const serve = vi.spyOn(a, 'serve').mockReturnValue();
+        const begunAtMs = Date.now();
+        await running().stop();
+        expect(Date.now() - begunAtMs).toBeLessThan(STOP_MS);
+        serve.mockRestore();
+      },
+      oneLeft: () => expect(backlogOf(a)).toBe(1),
+      noneLeft: () => expect(backlogOf(a)).toBe(0),
+      noneStored: () => expect(lastSegment(a).ledgers.entries).toEqual([]),
+      ttl() {
+        policiesOf(a).messageTTL = 86_400;
+      },
+      ageQuota() {
+        policiesOf(a).ageQuota = { limitSize: -1, limitTime: 86_400, policy: 'producer_request_hold' };
+      },
+      crash: () => restart(a),
+      reset: () => withDirection((direction) => direction.reset()),
+      tenUnreplicated: () => withDirection(async (direction) => expect(await direction.backlog()).toBe(10)),
       async job() {
         await start();
         await running().untilReplicated(TOPIC);
@@ -165,9 +204,54 @@ describe('a backlog that an operator has cleared', () => {
   it.for([
     ['is accepted', 'start send stop send clear roll send start accept stop unload send start', 30],
     ['is in a ledger that has got a further entry', 'sparse start send stop send clear send roll 300 start', 30],
-    ['was empty', 'start send stop clear roll 300 send start', 20],
   ] as const)('is no problem if it %s', async ([, story, copies]) => {
     expect(await outcomeOf(story)).toEqual(healthy(copies));
+  });
+
+  it.for([
+    ['after the broker has closed its ledger', 'start send stop send clear roll send start', 20],
+    ['after unloads and a long stop', 'start send stop send clear unload 300 unload send start', 20],
+    ['after a crash of the broker', 'start send stop crash send clear roll send start', 20],
+    ['after a second stop without new messages', 'start send stop start stop send clear roll send start', 20],
+    ['after the source has pruned the segment', 'start send stop send split clear untilPruned send start', 20],
+    ['even if it had only the left entry', 'start send stop clear roll 300 send start', 20],
+  ] as const)('is reported without a jump in sequence ids %s', async ([, story, copies]) => {
+    expect(await outcomeOf(`sparse ${story}`)).toEqual(reported(copies, /^messagesMaybeLost: .*cleared.*was stopped/));
+  });
+});
+
+describe('the entry that a stop leaves unacknowledged', () => {
+  it.for([
+    ['a restart', 'start noneLeft'],
+    ['a crash of the broker', 'crash oneLeft start noneLeft'],
+    ['unloads', 'unload 300 unload oneLeft start noneLeft 20 noneStored'],
+    ['later deletions of ledgers', 'roll start 20 noneStored stop unload 300 unload start'],
+    ['a split', 'split 300 start untilPruned'],
+    ['a restore of the destination to that time', 'backUp start roll 20 noneStored stop unload unload restore start'],
+    ['a reset that forgets the cursors', 'reset noneLeft start'],
+  ] as const)('draws no report and no second copy after %s', async ([, story]) => {
+    expect(await outcomeOf(`sparse start send stop oneLeft ${story} send 20`)).toEqual(healthy(20));
+  });
+
+  it('does not count among the entries that a reset would drop', async () => {
+    expect(await outcomeOf('start send stop oneLeft send tenUnreplicated start')).toEqual(healthy(20));
+  });
+
+  it.for([
+    ['under a time to live', 'ttl start send stop'],
+    ['under a backlog quota by age', 'ageQuota start send stop'],
+    ['for a topic that sleeps', 'startSleepy send 120 noneLeft stop'],
+    ['for a topic that is removed from the settings', 'start send deselect 20 stop'],
+  ] as const)('is not left %s', async ([, story]) => {
+    expect(await outcomeOf(`${story} noneLeft start stop start`)).toMatchObject({ copies: 10, isUpToDate: true });
+  });
+
+  it('is not left if the limits cannot be read', async () => {
+    expect((await outcomeOf('start send stop noneLeft start', { hasSuperUser: false })).copies).toBe(10);
+  });
+
+  it('does not delay a stop for long if the request for the limits gets no response', async () => {
+    expect(await outcomeOf('start send stopWithoutLimits noneLeft 60 start send 20')).toEqual(healthy(20));
   });
 });
 

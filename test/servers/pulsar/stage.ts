@@ -65,11 +65,18 @@ export class Stage {
     topic: string,
     more: Readonly<Record<string, unknown>> = {},
     name = 'one',
+    installed?: string,
   ): Promise<ReplicatorProcess> {
     const clusters = this.sides.map(({ broker }) => broker);
     // Use a separate state namespace per topic, so that replicators of different tests do not form one load-sharing group.
     const stateNamespace = `public/state-${topic.split('/').at(-1)}`;
-    const settings = { clusters, topics: [topic], name, more: { stateNamespace, ...more } };
+    const settings = {
+      clusters,
+      topics: [topic],
+      name,
+      more: { stateNamespace, ...more },
+      ...(installed && { installed }),
+    };
     const replicator = await ReplicatorProcess.start(settings);
     this.replicators.push(replicator);
     return replicator;

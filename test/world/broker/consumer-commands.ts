@@ -58,6 +58,7 @@ export class ConsumerCommands {
       },
     };
     subscription.add(consumer, type);
+    topic.stored.sought?.delete(subscription.name);
     this.consumers.set(consumerId, { topic, subscription, consumer });
     // The answer follows in a later task, so a close can overtake it.
     const answer = () => {
@@ -108,6 +109,7 @@ export class ConsumerCommands {
     const position = fromMessageId(messageId);
     connection.trace(() => `seeks to ${showPosition(position)} for ${subscription.name} of ${topic.name}`);
     subscription.seek(position);
+    topic.stored.sought = new Set(topic.stored.sought).add(subscription.name);
     connection.write({ success: { requestId } });
   }
 

@@ -33,6 +33,8 @@ export interface StoredTopic {
   replicated?: Set<string>;
   subscriptionProperties?: Map<string, object>;
   terminatedAt?: Position;
+  /** For the judges: the subscriptions that their last consumer has moved back with a seek. */
+  sought?: Set<string>;
   /** The number of the last producer with exclusive access. */
   epoch?: number;
   /** For the judges: how many chunks of each incomplete message a consumer has got in their order. */

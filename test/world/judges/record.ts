@@ -49,6 +49,8 @@ export interface Clearing {
   readonly topic: string;
   readonly segmentId: number;
   readonly last: Position;
+  /** The subscriptions in which a stop had left an entry. */
+  readonly withLeftEntry: readonly string[];
   readonly atMs: number;
 }
 

@@ -144,23 +144,25 @@ function mayBeSilent(world: World, direction: Direction, message: Missing): bool
   const isBrief = backlogQuota !== undefined && deletedAtMs - publishedAtMs < QUOTA_MS;
   const isExpiryShown = world.record.shownExpiries.some((one) => isAt(one, direction) && one.atMs >= deletedAtMs);
   const isLimitGone = !isExpiryShown && (world.record.limitEndedAtMs.get(direction.from) ?? 0) > publishedAtMs;
-  const isUnseen = droppedBy === BY_HALF_DELETION || (droppedBy === BY_OPERATOR && looksIdle(world, message));
+  const isUnseen =
+    droppedBy === BY_HALF_DELETION || (droppedBy === BY_OPERATOR && looksIdle(world, direction, message));
   const hasNoTrace = isUnseen || (droppedBy !== undefined && (isBrief || isLimitGone));
   const hasExpired = causes.some(({ isExpiry, atMs }) => isExpiry && atMs <= deletedAtMs);
   return hasNoTrace || (hasExpired && isLimitGone) || isFirstOfNewTopic(world, direction, message);
 }
 
 /**
- * True if a backlog with this message was cleared while isthmus was absent, and its last ledger got no further entry. The broker then
- * leaves the subscription where an idle one stands, as the traits of ledgers show.
+ * True if a backlog with this message was cleared while isthmus was absent without a left entry, and its last ledger got no further
+ * entry. The broker then leaves the subscription where an idle one stands, as the traits of ledgers show.
  */
-function looksIdle(world: World, { origin, topic, segmentId, publishedAtMs }: Missing): boolean {
+function looksIdle(world: World, { to }: Direction, { origin, topic, segmentId, publishedAtMs }: Missing): boolean {
   const isOfSegment = (one: { topic: string; segmentId: number }) => one.topic === topic && one.segmentId === segmentId;
   const positions = new Set(
     world.broker(origin).disk.history.flatMap((one) => (isOfSegment(one) ? one.entry.position : [])),
   );
   return world.record.clearings
     .filter((one) => one.cluster === origin && isOfSegment(one) && one.atMs >= publishedAtMs)
+    .filter(({ withLeftEntry }) => !withLeftEntry.includes(`isthmus.${to}`))
     .some(({ last, atMs }) => world.wasBlindAt(atMs) && !positions.has(last + 1));
 }
 

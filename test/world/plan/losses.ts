@@ -105,9 +105,11 @@ export const LOSSES = {
     ...ON_PURE_SOURCES,
     share: 0.25,
     apply(world, { cluster, topic }, broker) {
-      for (const { subscriptions, ledgers, name } of broker.isUp ? broker.controller.segmentsOf(topic) : []) {
+      for (const { subscriptions, ledgers, name, stored } of broker.isUp ? broker.controller.segmentsOf(topic) : []) {
         const { segmentId } = partsOf(name);
-        world.record.clearings.push({ cluster, topic, segmentId, last: ledgers.last, atMs: world.loop.nowMs });
+        const withLeftEntry = [...(stored.sought ?? [])];
+        const atMs = world.loop.nowMs;
+        world.record.clearings.push({ cluster, topic, segmentId, last: ledgers.last, withLeftEntry, atMs });
         for (const to of world.mix.clusters) subscriptions.get(`isthmus.${to}`)?.clear();
       }
     },

@@ -192,6 +192,7 @@ export class Lab {
       flow: (permits: number) => consumer?.flow(permits),
       ack: async (type: 'cumulative' | 'individual', position: EntryPosition = FIRST) =>
         (await consumer?.ackAnswered(type, [position]))?.type,
+      seek: async (position: EntryPosition = FIRST) => (await consumer?.seek?.(position))?.type,
       positions: async () => {
         const answer = await consumer?.lastMessageId();
         if (answer?.type !== 'answered') return events.join();

@@ -52,6 +52,16 @@ export const LEDGER_TRAITS: Readonly<Record<string, (lab: Lab) => Promise<void>>
     await lab.survey('after a load', undefined, first);
   },
 
+  async 'a seek to an acknowledged entry closes the consumer, and keeps the ledger'(lab) {
+    await lab.create(['s']);
+    const [, last] = await lab.write('one', 'two');
+    const consumer = await lab.consumer({ subscription: 's', durable: true });
+    await consumer.ack('cumulative', last);
+    lab.see('the seek', [await consumer.seek(last), consumer.events, await lab.backlogs()]);
+    await lab.reload();
+    await lab.survey('after a load', 's', last);
+  },
+
   async 'a load after a cleared backlog leaves the cursor where an idle one stands'(lab) {
     await lab.create(['s']);
     await lab.write('one', 'two');

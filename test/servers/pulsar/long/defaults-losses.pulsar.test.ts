@@ -2,7 +2,8 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { FORTH, settle, stored, waitFor } from '../scenario.js';
+import { installRelease, LAST_RELEASE } from '../../../../scripts/releases.js';
+import { backlogsOf, FORTH, settle, stored, waitFor } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage, subscribeCheck } from '../stage.js';
 
 const LONG = { timeout: 400_000 };
@@ -57,9 +58,9 @@ async function storedBytes(topic: string, side = stage.a): Promise<number | unde
 }
 
 it.for([
-  ['a backlog that is cleared while isthmus is stopped is reported', false, 100],
+  ['a backlog that is cleared after a kill of isthmus is reported', false, 100],
   ['a cleared backlog of batches is reported', true, 100],
-  ['a ledger that the broker deletes while isthmus is stopped draws no report', true, 0],
+  ['a ledger that the broker deletes after a kill of isthmus draws no report', true, 0],
 ] as const)('%s', LONG, async ([, batching, cleared]) => {
   const { namespace, topic } = await newTopic('cleared');
   const { broker } = stage.a;
@@ -68,7 +69,8 @@ it.for([
   for (let i = 0; i < 3; i++) await producer.send(messages(10));
   await expectCopies(topic, 30);
   await settle(stage, topic, first);
-  await first.stop();
+  // After a kill, only the sequence ids show the loss.
+  await first.kill();
 
   await producer.send(messages(cleared));
   await clearBacklogs(topic, cleared > 0 ? [CHECK, 'isthmus.b'] : [CHECK]);
@@ -83,6 +85,87 @@ it.for([
   await untilLosses(program, cleared > 0 ? 1 : 0);
   const report = { code: 'messagesMaybeLost', cause: expect.stringContaining('cleared') };
   expect(await lossesOf(program)).toMatchObject(cleared > 0 ? [report] : []);
+});
+
+/** Replicates ten messages, and stops isthmus. */
+async function stoppedTopic(name: string) {
+  const { namespace, topic } = await newTopic(name);
+  const first = await stage.replicate(topic, FORTH);
+  await send(topic, 10);
+  await expectCopies(topic, 10);
+  await settle(stage, topic, first);
+  await first.stop();
+  expect(await backlogOf(topic)).toBe(1);
+  return { topic, unload: () => rest(stage.a.broker, 'PUT', `namespaces/${namespace}/unload`) };
+}
+
+const backlogOf = async (topic: string) => (await backlogsOf(stage.a, topic, 'isthmus.b')).get(0);
+const untilDeleted = (topic: string) => waitFor('the ledger is deleted', async () => (await storedBytes(topic)) === 0);
+
+it('a backlog that is cleared after a stop is reported, although a new producer goes on', LONG, async () => {
+  const { topic, unload } = await stoppedTopic('left');
+  await send(topic, 100);
+  await clearBacklogs(topic);
+  await unload();
+  await untilDeleted(topic);
+  await send(topic, 10);
+
+  const program = await stage.replicate(topic, FORTH);
+  await expectCopies(topic, 20);
+  await untilLosses(program, 1);
+  const cause = expect.stringContaining('cleared or skipped while isthmus was stopped');
+  expect(await lossesOf(program)).toMatchObject([{ code: 'messagesMaybeLost', cause }]);
+});
+
+it('the entry that a stop leaves draws no report after a kill of the broker and unloads', LONG, async () => {
+  const { topic, unload } = await stoppedTopic('idle');
+  await stage.a.broker.kill();
+  await stage.a.broker.restart();
+  await waitFor('the entry is still left', async () => (await backlogOf(topic).catch(() => undefined)) === 1);
+  await clearBacklogs(topic, [CHECK]);
+  await unload();
+
+  const second = await stage.replicate(topic, FORTH);
+  await settle(stage, topic, second);
+  await untilDeleted(topic);
+  await second.stop();
+  await unload();
+  await send(topic, 10);
+
+  const third = await stage.replicate(topic, FORTH);
+  await expectCopies(topic, 20);
+  await settle(stage, topic, third);
+  expect((await third.status()).problems).toEqual([]);
+});
+
+it('the last release takes over a left entry, and its deletion of the ledger draws no report', LONG, async () => {
+  const { topic, unload } = await stoppedTopic('rollback');
+  await clearBacklogs(topic, [CHECK]);
+  const old = await stage.replicate(topic, FORTH, 'old', await installRelease(LAST_RELEASE));
+  await waitFor('the entry is acknowledged', async () => (await backlogOf(topic)) === 0);
+  await unload();
+  await untilDeleted(topic);
+  expect(await lossesOf(old)).toEqual([]);
+  await old.stop();
+  await unload();
+  await send(topic, 10);
+
+  const program = await stage.replicate(topic, FORTH);
+  await expectCopies(topic, 20);
+  await settle(stage, topic, program);
+  expect((await program.status()).problems).toEqual([]);
+});
+
+it('a segment that is split after a stop is acknowledged after the next start, without a report', LONG, async () => {
+  const { topic } = await stoppedTopic('split');
+  await clearBacklogs(topic, [CHECK]);
+  await rest(stage.a.broker, 'POST', `scalable/${topic}/split/0`);
+  await send(topic, 10);
+
+  const program = await stage.replicate(topic, FORTH);
+  await expectCopies(topic, 20);
+  await settle(stage, topic, program);
+  expect(await lossesOf(program)).toEqual([]);
 });
 
 it.for([
