@@ -6,7 +6,7 @@ it.for([
   ['a first start', 28, 16],
   ['a restart', 22, 14],
   ['a restart after a crash', 26, 14],
-  ['a takeover', 14, 8],
+  ['a takeover', 17, 8],
   ['a split', 19, 29],
   ['a waking', 13, 8],
 ] as const)(

@@ -26,6 +26,7 @@
  *   of another cluster. A first start also creates the state topics.
  * - After a crash, the process searches the destination for copies.
  * - A takeover begins when the stopping process has deleted its pin, so that it does not delete the one of its successor.
+ *   Before that, 3 round trips confirm the entry that it has left unacknowledged, and store that.
  * - After a split, 9 round trips show that the parent has ended and that both clusters still have its entries, and store that. Only
  *   then may a child send, which keeps each key in order. The child then needs up to 5 to rule out that its first ledger was
  *   deleted. Pulsar also halves the buckets at a split, and isthmus restores their number, which replaces the new segments once

@@ -2,6 +2,7 @@ import type { SourcePosition } from '../../modules/entry/index.js';
 import type { Layout } from '../../modules/layout/index.js';
 import type { SegmentHash } from '../../modules/ring/index.js';
 import type { CursorRecord, DiscardRule, Evidence, SourceGap, StoredEntry } from '../core/replication/index.js';
+import type { LeftEntries } from './private/left-entries.js';
 import type { NoteStore } from './private/note-store.js';
 
 /** The result of a read: entries in position order. */
@@ -112,11 +113,8 @@ export interface EntrySource {
   readonly notes?: NoteStore | undefined;
   /** @internal True if the limits of both clusters leave room for the later acknowledgements of shared cursor writes. */
   hasBacklogRoom?(segmentId: number): boolean;
-  /**
-   * @internal Moves the subscription to just before a replicated entry, as the last call for a segment. True if the source has
-   * confirmed that, and keeps the entry until something moves the subscription.
-   */
-  leaveEntry?(segmentId: number, position: SourcePosition): Promise<boolean>;
+  /** @internal */
+  readonly leftEntries?: LeftEntries | undefined;
   /** @internal The last position that a reader can get now. Cheaper than `backlog`, but blind to entries after an open transaction. */
   lastReadable?(segmentId: number): Promise<SourcePosition | undefined>;
   /** The number of unacknowledged entries in a segment. If the call rejects, the replicator treats the backlog as unknown. */

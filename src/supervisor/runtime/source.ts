@@ -8,7 +8,7 @@ import type { SourcePosition } from '../../modules/entry/index.js';
 import { systemClock } from '../../platform/index.js';
 import type { CursorRecord } from '../core/replication/index.js';
 import type { Clock, EntrySource, StoredEntry } from '../ports/index.js';
-import type { NoteStore } from '../ports/private/index.js';
+import type { LeftEntries, NoteStore } from '../ports/private/index.js';
 import { DerivedMembers } from './derived-members.js';
 
 // `EntrySource` describes each member. The published declarations lack its private ones, so their signatures are repeated here.
@@ -37,7 +37,7 @@ export interface Source
   /** The source keeps acknowledged entries until a check has found their copies. */
   readonly checked: ((cursors: ReadonlyMap<number, CursorRecord>, agoMs: number) => Promise<void>) | undefined;
   /** An operator can clear the subscription without a trace, so a process that stops leaves one entry unacknowledged. */
-  readonly leaveEntry: ((segmentId: number, position: SourcePosition) => Promise<boolean>) | undefined;
+  readonly leftEntries: LeftEntries | undefined;
   /** An earlier cursor, which can show that a restored remote has the entries that the source has deleted. */
   lastedCursor(segmentId: number): Promise<Pick<CursorRecord, 'settled' | 'lastCopies'> | undefined>;
   /** Publish times show which entries a restored source had before its restore. Without it, its backlog counts as new. */
@@ -61,7 +61,7 @@ interface Idleness extends Has<'waitsAfter'>, MayHave<'whileIdle'> {
   renewSubscription(maxAgeMs: number): Promise<boolean>;
 }
 
-type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes' | 'setsPublishTimes'>;
+type MethodName = Exclude<keyof EntrySource, 'cluster' | 'segmentHash' | 'notes' | 'leftEntries' | 'setsPublishTimes'>;
 type Method<Name extends MethodName> = NonNullable<EntrySource[Name]>;
 
 /** Looks each member up when it is used, because a host may add or wrap one after it has created the replicator. */
@@ -108,8 +108,8 @@ export function withCapabilities(port: EntrySource, clock: Clock = systemClock):
     get checked() {
       return optional('checked');
     },
-    get leaveEntry() {
-      return optional('leaveEntry');
+    get leftEntries() {
+      return port.leftEntries;
     },
     lastedCursor: method('lastedCursor', async () => undefined),
     setsPublishTimes: port.setsPublishTimes === true,

@@ -62,6 +62,16 @@ export async function lockSegment(options: SegmentLockOptions): Promise<SegmentL
   return lock;
 }
 
+/** True if an entry exists, and is the first unacknowledged one, as a stop leaves it. `last` is the last entry of the segment. */
+function isLeft(
+  { ledgerId, entryId }: SourcePosition,
+  cursor: EntryPosition | undefined,
+  last: EntryPosition | undefined,
+): boolean {
+  const exists = last?.ledgerId === ledgerId && last.entryId >= entryId;
+  return exists && cursor?.ledgerId === ledgerId && cursor.entryId === entryId - 1n;
+}
+
 export class SegmentLock implements GapFinder {
   feed: Feed;
   /** The first entry that this lock has returned. */
@@ -92,10 +102,14 @@ export class SegmentLock implements GapFinder {
 
   /** Asks the broker up to which position the entries are acknowledged. */
   async markDelete(): Promise<EntryPosition | undefined> {
+    return (await this.positions()).markDelete;
+  }
+
+  private async positions(): Promise<ReaderStart> {
     const answer = await this.consumer.lastMessageId();
     if (answer.type !== 'answered') throw new Error(`the cursor of ${this.options.topic}: ${reasonOf(answer)}`);
     this.acknowledged = later(entryAt(answer.markDelete), this.acknowledged);
-    return answer.markDelete;
+    return answer;
   }
 
   /** Returns the last acknowledged entry, also if the subscription stands at the start of a later ledger. */
@@ -176,9 +190,11 @@ export class SegmentLock implements GapFinder {
     const { options } = this;
     const upTo = emptyUpTo ?? evidence.position;
     const isNoted = evidence.checksum === undefined || options.isNoted(evidence);
-    const cursor = await this.markDelete();
+    const { markDelete: cursor, last: newest } = await this.positions();
     // The subscription alone is no proof. After a restore, a limit or an operator can move it to the same position over new entries.
-    if (cursor !== undefined && isSameEntry(cursor, upTo) && (await isNoted)) return 'same';
+    const isAtEntry = cursor !== undefined && isSameEntry(cursor, upTo);
+    if ((isAtEntry || (isSameEntry(upTo, evidence.position) && isLeft(upTo, cursor, newest))) && (await isNoted))
+      return 'same';
     const entry = await entryIn(options, evidence);
     if (entry === 'gone' || entry === 'unknown' || emptyUpTo === undefined) return entry;
     // A restored subscription can be anywhere, so the marker at which the cursor stands must be there too.
@@ -280,7 +296,7 @@ export class SegmentLock implements GapFinder {
     return isAfter(position, await this.deletedUpTo());
   }
 
-  /** See `EntrySource.leaveEntry`. A seek also succeeds if the broker has just deleted the entry. */
+  /** See `LeftEntries.leave`. A seek also succeeds if the broker has just deleted the entry. */
   async leaveEntry(position: SourcePosition): Promise<boolean> {
     this.isLeaving = true;
     return (await this.consumer.seek?.(position))?.type === 'answered' && this.keeps(position);

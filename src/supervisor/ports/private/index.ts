@@ -6,6 +6,7 @@ export type * from './broker-scaling.js';
 export type * from './check.js';
 export type * from './cutover-group.js';
 export type * from './figure-store.js';
+export type * from './left-entries.js';
 export type * from './move-positions.js';
 export type * from './note-store.js';
 export type * from './operations.js';

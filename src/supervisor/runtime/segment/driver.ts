@@ -40,7 +40,7 @@ import { FirstSearch, type FirstSearchContext } from '../recovery/first-search.j
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
 import { ConfirmedCursors } from '../recovery/sessions.js';
 import { type CheckerContext, StepBackChecker } from '../restores/checker.js';
-import { clearedUpTo, leaveEntry } from '../restores/left-entry.js';
+import { leaveEntry, subscriptionAtStart } from '../restores/left-entry.js';
 import { sharedPosition } from '../restores/shared-notes.js';
 import { witnessedOpen } from '../restores/witnessed-producers.js';
 import type { SharedLimit } from '../shared-limit.js';
@@ -154,8 +154,6 @@ export class SegmentDriver {
   /** See `withOpenClearing`. */
   private clearedUpTo: SourcePosition | undefined;
   private leavesEntry = false;
-  /** The latest acknowledgement, and what the end of the segment waits for. Neither rejects. */
-  private acknowledging: Promise<void> | undefined;
   private leaving: Promise<void> | undefined;
 
   constructor(
@@ -400,7 +398,7 @@ export class SegmentDriver {
     const { source, sourceLayout } = this.context;
     const isActive = sourceLayout()?.segments.get(this.segment.segmentId)?.state === 'active';
     const isStored = this.latestRecord !== this.record && !this.failing.has('write');
-    return source.leaveEntry !== undefined && isActive && isStored && !this.backlog.isResending;
+    return source.leftEntries !== undefined && isActive && isStored && !this.backlog.isResending;
   }
 
   /** Ends immediately, without waiting for the results of sends and without storing the cursor. */
@@ -415,14 +413,12 @@ export class SegmentDriver {
     const { signal } = this.ending;
     if (signal.aborted) return;
     try {
-      // A cursor that has gone back shows only if the position is exact.
-      const exact = { isStart: record.settled !== undefined };
-      const [acknowledged, cleared] = await Promise.all([
-        this.machine.isDrained ? undefined : context.source.acknowledged(segment.segmentId, exact),
-        clearedUpTo(context.source, segment.segmentId, record),
+      const [found] = await Promise.all([
+        this.machine.isDrained ? undefined : subscriptionAtStart(context.source, segment.segmentId, record),
         this.isUnchecked && this.checker.checkSource(),
       ]);
-      this.clearedUpTo = cleared;
+      const { acknowledged, clearedUpTo } = found ?? {};
+      this.clearedUpTo = clearedUpTo;
       this.isUnchecked = false;
       if (this.machine.isDrained) return this.finishDrained();
       const known = later(acknowledged, readFromOf(record));
@@ -539,7 +535,7 @@ export class SegmentDriver {
         return;
       case 'acknowledge':
         // A successor would take the deletion of the left entry for a cleared backlog. The next write acknowledges again.
-        if (this.latestRecord.leftEntry === undefined) this.acknowledging = this.backlog.acknowledge(effect.position);
+        if (this.latestRecord.leftEntry === undefined) void this.backlog.acknowledge(effect.position);
         return;
       case 'translate':
         void this.translate(effect.version, effect.bytes);
@@ -550,7 +546,7 @@ export class SegmentDriver {
         return context.notice(segment.segmentId, effect.notice);
       case 'stopped':
         if (this.leavesEntry && this.mayLeaveEntry)
-          this.leaving = leaveEntry(context, segment.segmentId, this.latestRecord, this.acknowledging);
+          this.leaving = leaveEntry(context, segment.segmentId, this.latestRecord);
         return;
       case 'drained':
         return;

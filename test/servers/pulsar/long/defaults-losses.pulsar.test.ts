@@ -1,5 +1,6 @@
 /** Tests that a cleared backlog, expired copies, and a destination that is created again alone, are reported under default settings. */
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { type Brokers, startBrokers } from '../../../../scripts/real-brokers/brokers.js';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import { installRelease, LAST_RELEASE } from '../../../../scripts/releases.js';
@@ -8,9 +9,11 @@ import { CHECK, expectOk, type Side, Stage, subscribeCheck } from '../stage.js';
 
 const LONG = { timeout: 400_000 };
 
+let brokers: Brokers;
 let stage: Stage;
 beforeAll(async () => {
-  stage = await Stage.open({ shortChecks: true });
+  brokers = await startBrokers(2, { shortChecks: true });
+  stage = await Stage.open(brokers);
 });
 afterEach(() => stage.clear());
 afterAll(() => stage?.close());
@@ -119,8 +122,8 @@ it('a backlog that is cleared after a stop is reported, although a new producer 
 
 it('the entry that a stop leaves draws no report after a kill of the broker and unloads', LONG, async () => {
   const { topic, unload } = await stoppedTopic('idle');
-  await stage.a.broker.kill();
-  await stage.a.broker.restart();
+  await brokers.all[0]?.kill();
+  await brokers.all[0]?.restart();
   await waitFor('the entry is still left', async () => (await backlogOf(topic).catch(() => undefined)) === 1);
   await clearBacklogs(topic, [CHECK]);
   await unload();
