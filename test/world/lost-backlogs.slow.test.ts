@@ -233,6 +233,10 @@ describe('the entry that a stop leaves unacknowledged', () => {
     expect(await outcomeOf(`sparse start send stop oneLeft ${story} send 20`)).toEqual(healthy(20));
   });
 
+  it('does not delay the children of a segment that is split during the stop', async () => {
+    expect(await outcomeOf('start send stop oneLeft split send start')).toEqual(healthy(20));
+  });
+
   it('does not count among the entries that a reset would drop', async () => {
     expect(await outcomeOf('start send stop oneLeft send tenUnreplicated start')).toEqual(healthy(20));
   });
