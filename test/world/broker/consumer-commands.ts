@@ -58,6 +58,7 @@ export class ConsumerCommands {
       },
     };
     subscription.add(consumer, type);
+    topic.stored.sought?.delete(subscription.name);
     this.consumers.set(consumerId, { topic, subscription, consumer });
     // The answer follows in a later task, so a close can overtake it.
     const answer = () => {
@@ -97,6 +98,19 @@ export class ConsumerCommands {
     if (requestId === undefined) return;
     const error = message === undefined ? undefined : CODE.unknown;
     connection.write({ ackResponse: { consumerId, requestId, error, message } });
+  }
+
+  /** The consumer is closed before the answer. */
+  seek({ consumerId, requestId, messageId }: Body<'seek'>): void {
+    const { connection } = this;
+    const open = this.consumers.get(consumerId);
+    if (open === undefined) return connection.refuse(requestId, new Refusal(CODE.metadata, 'Consumer not found'));
+    const { topic, subscription } = open;
+    const position = fromMessageId(messageId);
+    connection.trace(() => `seeks to ${showPosition(position)} for ${subscription.name} of ${topic.name}`);
+    subscription.seek(position);
+    topic.stored.sought = new Set(topic.stored.sought).add(subscription.name);
+    connection.write({ success: { requestId } });
   }
 
   tellLast({ consumerId, requestId }: Body<'getLastMessageId'>): void {

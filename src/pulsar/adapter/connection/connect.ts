@@ -1,11 +1,12 @@
 /** Builds the ports of a replicator between two topics. */
 
 import { systemClock, timeOfDay } from '../../../platform/index.js';
+import { UNREADABLE_LIMITS } from '../../../supervisor/core/replication/index.js';
 import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { DirectionConnection, LayoutReader, Notify } from '../../../supervisor/ports/index.js';
 import { isClassic, plainName } from '../admin/index.js';
 import { pulsarRemote } from '../remote/index.js';
-import { countedExpiry, discardRulesOf, pulsarSource } from '../source/index.js';
+import { countedExpiry, discardRulesOf, mayLeaveEntries, pulsarSource } from '../source/index.js';
 import type { DirectionNames } from '../topic/index.js';
 import { directionOf, SegmentTopics, schemaTranslator, topicRequests } from '../topic/index.js';
 import { backlogRoom } from './backlog-room.js';
@@ -43,6 +44,7 @@ export async function connectTopics(
     layouts,
     members,
     hasBacklogRoom: () => rooms.every((hasRoom) => hasRoom()),
+    mayLeaveEntries: () => mayLeaveEntries(from.admin, store.topic),
     watched: from.watched.get(store.topic),
     notes: from.state.notes(store),
     async discardRules(segmentId = 0) {
@@ -73,6 +75,10 @@ export async function connectTopics(
     readSubscription,
     // The producers of a moved topic follow it, and continue their sequence ids.
     keepsProducerNames: isMove,
+    async discardRules() {
+      const rules = await discardRulesOf(to.admin, plainName(destination.topic), timeOfDay(systemClock));
+      return rules.filter(({ cause }) => !cause.startsWith(UNREADABLE_LIMITS));
+    },
     ...(limit.type === 'answered' ? { maxMessageBytes: limit.bytes } : {}),
     // Report each wait once, and not while a lost connection explains it. If it lasts, it becomes a problem.
     waitingAfterMs: WAITING_MS,

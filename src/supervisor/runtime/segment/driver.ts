@@ -32,12 +32,15 @@ import {
   SegmentTrace,
   type StepBack,
   stepBack,
+  withOpenClearing,
 } from '../../core/replication/index.js';
 import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
+import { DeletedCopies } from '../recovery/deleted-copies.js';
 import { FirstSearch, type FirstSearchContext } from '../recovery/first-search.js';
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
 import { ConfirmedCursors } from '../recovery/sessions.js';
 import { type CheckerContext, StepBackChecker } from '../restores/checker.js';
+import { leaveEntry, subscriptionAtStart } from '../restores/left-entry.js';
 import { sharedPosition } from '../restores/shared-notes.js';
 import { witnessedOpen } from '../restores/witnessed-producers.js';
 import type { SharedLimit } from '../shared-limit.js';
@@ -72,7 +75,11 @@ export interface SegmentContext
   restart(): void;
   notice(
     segmentId: number,
-    notice: SegmentNotice | ({ readonly type: 'wentBack' } & StepBack) | { readonly type: 'gapPassed' },
+    notice:
+      | SegmentNotice
+      | ({ readonly type: 'wentBack' } & StepBack)
+      | { readonly type: 'gapPassed' }
+      | { readonly type: 'possiblyRepeated'; readonly cause: string },
   ): void;
   /** Is called when a call to an adapter has failed and will be repeated. */
   failed(segmentId: number | undefined, error: unknown): void;
@@ -92,6 +99,8 @@ export interface SegmentStatus extends Omit<SegmentReport, 'unsettledSinceMs'>, 
   readonly isNew?: boolean;
   /** Its sends wait for their turn on a link that answers, or its next read waits for the memory budget. @internal */
   readonly limitedBy?: 'link' | 'memory';
+  /** The last time at which a limit of the remote may have deleted copies that had to be read back. @internal */
+  readonly possiblyRepeated?: { readonly atMs: number; readonly cause: string };
 }
 
 /**
@@ -124,6 +133,7 @@ export class SegmentDriver {
   readonly searches: SegmentSearches;
   readonly checker: StepBackChecker;
   private readonly first: FirstSearch;
+  private readonly deletedCopies: DeletedCopies;
   /** True until `start` has found that the source has not gone back in time. Even a drained segment may have new entries then. */
   isUnchecked = true;
   private readonly ending = sharedAbortController();
@@ -141,6 +151,10 @@ export class SegmentDriver {
   readonly identity: SegmentIdentity;
   /** The cursor record that was stored last, or the one with which this driver began. */
   latestRecord: CursorRecord;
+  /** See `withOpenClearing`. */
+  private clearedUpTo: SourcePosition | undefined;
+  private leavesEntry = false;
+  private leaving: Promise<void> | undefined;
 
   constructor(
     private readonly segment: SourceSegment,
@@ -152,6 +166,9 @@ export class SegmentDriver {
     this.latestRecord = record;
     this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
     this.first = new FirstSearch(context, segment.segmentId, record);
+    this.deletedCopies = new DeletedCopies(clock, (cause) =>
+      context.notice(segment.segmentId, { type: 'possiblyRepeated', cause }),
+    );
     this.checker = new StepBackChecker(
       context,
       segment,
@@ -184,6 +201,7 @@ export class SegmentDriver {
       report: () => this.machine.report(),
       passedEntries: () => this.machine.passedEntries,
       sharedEntries: () => this.machine.sharing.entries,
+      leftEntries: () => (this.knowsStart && this.latestRecord.leftEntry && this.clearedUpTo === undefined ? 1 : 0),
       publishedUpToMs: () => this.checker.evidence.lastRead?.publishedUpToMs,
       emptyUpTo: () => this.latestRecord.emptyUpTo,
       isIdle: () => this.isIdle,
@@ -200,12 +218,16 @@ export class SegmentDriver {
     this.reads = new SegmentReads(context, segment.segmentId, {
       checker: this.checker,
       backlog: this.backlog,
-      latestRecord: () => this.latestRecord,
+      latestRecord: () => withOpenClearing(this.latestRecord, this.clearedUpTo),
       isForNew: (readId) => this.machine.reads.isForNew(readId),
       settled: () => this.machine.report().settled,
       onOutcome: (failure) => this.noteOutcome('read', failure),
       onPassed: () => context.notice(segment.segmentId, { type: 'gapPassed' }),
-      dispatch: (event) => this.dispatch(event),
+      dispatch: (event) => {
+        const first = this.deletedCopies.needsPublishTime && event.type === 'read' ? event.entries[0] : undefined;
+        if (first !== undefined) this.deletedCopies.judge(publishedAtMs(first) ?? 0);
+        this.dispatch(event);
+      },
     });
     const { maxEntryBytes, entryLimitName } = remote;
     this.limit = { type: 'limit', maxEntryBytes, entryLimitName };
@@ -237,6 +259,7 @@ export class SegmentDriver {
       ending: this.ending.signal,
       checker: this.checker,
       first: this.first,
+      deletedCopies: this.deletedCopies,
       dispatch: (event) => this.dispatch(event),
       onFenced: (session) => this.endAtOwnFence(session),
     });
@@ -315,6 +338,7 @@ export class SegmentDriver {
     const { segmentId, unsettledSinceMs, ...report } = this.machine.report();
     const limited = report.waitingFor.for === 'entries' ? this.reads.rateLimited : undefined;
     const failure = this.failing.get('write') ?? this.failing.get('acknowledge');
+    const possiblyRepeated = this.deletedCopies.suspicion;
     const limitedBy = this.limitedBy(report.waitingFor);
     const losses = this.checker.evidence.seals.addToLosses(report.losses);
     const measured = this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited)));
@@ -327,6 +351,7 @@ export class SegmentDriver {
       ...(measured.backlog === 0 && this.isRestoreSuspected ? {} : measured),
       ...(failure === undefined ? {} : { failure }),
       ...(limitedBy === undefined ? {} : { limitedBy }),
+      ...(possiblyRepeated === undefined ? {} : { possiblyRepeated }),
       ...(this.searches.progress === undefined ? {} : { readingBack: this.searches.progress }),
       ...(this.error === undefined ? {} : { state: 'stopped', error: this.error }),
     };
@@ -363,6 +388,19 @@ export class SegmentDriver {
     this.machine.tell({ type: 'writeFenced', session }, this.context.clock.now());
   }
 
+  /** Waits for the sends in flight, and stores the cursor. With `leavesEntry`, the last settled entry then stays unacknowledged. */
+  stop(leavesEntry: boolean): void {
+    this.leavesEntry = leavesEntry;
+    this.dispatch({ type: 'stop' });
+  }
+
+  private get mayLeaveEntry(): boolean {
+    const { source, sourceLayout } = this.context;
+    const isActive = sourceLayout()?.segments.get(this.segment.segmentId)?.state === 'active';
+    const isStored = this.latestRecord !== this.record && !this.failing.has('write');
+    return source.leftEntries !== undefined && isActive && isStored && !this.backlog.isResending;
+  }
+
   /** Ends immediately, without waiting for the results of sends and without storing the cursor. */
   abandon(): void {
     this.backlog.abandon();
@@ -375,12 +413,12 @@ export class SegmentDriver {
     const { signal } = this.ending;
     if (signal.aborted) return;
     try {
-      // A cursor that has gone back shows only if the position is exact.
-      const exact = { isStart: record.settled !== undefined };
-      const [acknowledged] = await Promise.all([
-        this.machine.isDrained ? undefined : context.source.acknowledged(segment.segmentId, exact),
+      const [found] = await Promise.all([
+        this.machine.isDrained ? undefined : subscriptionAtStart(context.source, segment.segmentId, record),
         this.isUnchecked && this.checker.checkSource(),
       ]);
+      const { acknowledged, clearedUpTo } = found ?? {};
+      this.clearedUpTo = clearedUpTo;
       this.isUnchecked = false;
       if (this.machine.isDrained) return this.finishDrained();
       const known = later(acknowledged, readFromOf(record));
@@ -493,10 +531,11 @@ export class SegmentDriver {
       case 'release':
         return this.permits.release();
       case 'write':
-        void this.write(this.withCatchUp(this.checker.evidence.addTo(this.first.addTo(effect.record))));
+        void this.write(this.completed(effect.record));
         return;
       case 'acknowledge':
-        void this.backlog.acknowledge(effect.position);
+        // A successor would take the deletion of the left entry for a cleared backlog. The next write acknowledges again.
+        if (this.latestRecord.leftEntry === undefined) void this.backlog.acknowledge(effect.position);
         return;
       case 'translate':
         void this.translate(effect.version, effect.bytes);
@@ -505,8 +544,11 @@ export class SegmentDriver {
         return this.timer.set(Math.min(effect.atMs, this.context.clock.now() + MAX_WAIT_MS));
       case 'notice':
         return context.notice(segment.segmentId, effect.notice);
-      case 'drained':
       case 'stopped':
+        if (this.leavesEntry && this.mayLeaveEntry)
+          this.leaving = leaveEntry(context, segment.segmentId, this.latestRecord);
+        return;
+      case 'drained':
         return;
     }
   }
@@ -518,7 +560,7 @@ export class SegmentDriver {
     this.timer.clear();
     this.reads.close();
     this.permits.release();
-    void this.producers.closeAll().then(() => this.end.resolve(end));
+    void Promise.all([this.producers.closeAll(), this.leaving]).then(() => this.end.resolve(end));
   }
 
   private async open(effect: Extract<SegmentEffect, { type: 'open' }>): Promise<void> {
@@ -541,6 +583,11 @@ export class SegmentDriver {
       this.failed('open', error);
       this.dispatch({ type: 'openFailed', laneId, failure: { type: 'unavailable', reason: messageOf(error) } });
     }
+  }
+
+  private completed(record: CursorRecord): CursorRecord {
+    const withEvidence = this.checker.evidence.addTo(this.first.addTo(record));
+    return this.withCatchUp(withOpenClearing(withEvidence, this.clearedUpTo));
   }
 
   /** With notes, this time decides whether a gap is reported. An empty window does not prove that no backlog waits. */
