@@ -2,12 +2,9 @@
  * Holds back the jobs of a topic that is slow on the peer. The peer refuses each job that meets a slow transaction, so the jobs go one at a
  * time. After a refusal, a job without batches finds out when the topic is free.
  */
-import type { Answer, Job } from '../wire/index.js';
+import { type Answer, type Job, SLOW_MS } from '../wire/index.js';
 import { SlowSize } from './slow-size.js';
 import { Flow, type Slice, SmallWork, type Work } from './work.js';
-
-/** A topic is slow from a transaction of this time until a quick one. */
-const SLOW_MS = 1_000;
 
 interface Line<Data> {
   readonly held: Set<Work<Data>>;

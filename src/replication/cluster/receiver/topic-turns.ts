@@ -3,11 +3,9 @@
  * connections of the host. The receiver has no timer. A sender repeats a request that hangs, and that request finds the slow topics.
  * A topic counts once for each sender.
  */
-import { type Answer, busy, failed } from '../wire/index.js';
+import { type Answer, busy, failed, SLOW_MS } from '../wire/index.js';
 
 const MAX_RUNNING = 8;
-/** Work that takes this long gives up its place, and further jobs of its topic are sent back at once. */
-const SLOW_MS = 1_000;
 /** With so many slow topics, the whole store is slow, and more calls would not help. */
 const MAX_SLOW = 24;
 /** The topics that have been slow in the last minutes leave the other places to those that have not. */
@@ -60,7 +58,7 @@ export class TopicTurns {
     });
   }
 
-  /** Call it for each request. */
+  /** Call it for each request. Slow work gives up its place. */
   findSlowTopics(nowMs: number): void {
     const ageOf = ({ sinceMs }: Turn) => distance(nowMs, sinceMs);
     for (const [topic, turn] of this.#running) {

@@ -93,6 +93,9 @@ export function failed(cause: unknown): Failed {
   return { type: 'failed', reason: shortened(messageOf(cause)) };
 }
 
+/** A topic is slow from a transaction of this time until a quick one. The receiver is then busy for its further jobs. */
+export const SLOW_MS = 1_000;
+
 export function busy(reason: string): Failed {
   return { ...failed(reason), isBusy: true };
 }
