@@ -35,9 +35,12 @@ function put(db: Database<string, string>, key: string, text: string): void {
   release();
 }
 
-/** Node decodes faster than `get` does. The buffer of `getBinaryFast` is longer than its `length` says. */
-function decoded(bytes: Buffer | undefined): string | undefined {
-  return bytes?.toString('utf8', 0, bytes.length);
+/**
+ * Node decodes faster than `get` does. The buffer of `getBinaryFast` is longer than its `length` says. If `lmdb` is compiled from its
+ * source, a row of 16 MiB or more is no `Buffer`, and its own `toString` would list the bytes as numbers.
+ */
+function decoded(bytes: Uint8Array | undefined): string | undefined {
+  return bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
 }
 
 /** A new file or folder survives a power failure only when the folder above it is flushed. Windows cannot flush a folder. */
