@@ -5,6 +5,7 @@ import { PulsarConnection, supervisedCluster } from '../../src/pulsar/adapter/cl
 import { CODECS } from './actors/product.js';
 import type { Broker } from './broker/broker.js';
 import { readEntry, writeEntry } from './broker/entries.js';
+import { EVICTION } from './broker/quotas.js';
 import { Process } from './machine/loop.js';
 import { addressesOf, onModels } from './on-model.js';
 import { furnish } from './plan/furnish.js';
@@ -32,6 +33,7 @@ function outcomeOf(story: string) {
     const events: string[] = [];
     const copies = () => b.disk.history.filter(({ topic }) => topic === TOPIC).length;
     const setPolicy = (policy: object) => b.disk.namespaces.set(NAMESPACE, { ...PLAIN.policies, ...policy });
+    const evictAt = (limitSize: number) => setPolicy({ backlogQuota: { limitSize, limitTime: -1, policy: EVICTION } });
     const send = (ageMs: number) => {
       for (const end = sent + 10; sent < end; sent++) {
         const outer = { producerName: 'shop', sequenceId: sent, publishedAtMs: Date.now() - ageMs };
@@ -58,7 +60,19 @@ function outcomeOf(story: string) {
       timeToLive: () => setPolicy({ messageTTL: 600 }),
       timeToLiveAndRetention: () =>
         setPolicy({ messageTTL: 600, retention: { retentionTimeInMinutes: -1, retentionSizeInMB: -1 } }),
+      largeQuota: () => evictAt(1e10),
+      /** A producer of `b` fills a new ledger, and an eviction leaves exactly that ledger. */
+      evictLedger() {
+        const outer = { producerName: 'local', sequenceId: 0, publishedAtMs: Date.now() };
+        const entry = readEntry(writeEntry(outer, [{ key: 'k', payload: 'x'.repeat(1_000) }], false));
+        segmentOf(b).roll();
+        segmentOf(b).append(entry);
+        evictAt(Math.ceil(entry.bytes.length / 0.9));
+        segmentOf(b).quotas.apply();
+      },
       roll: () => segmentOf(b).roll(),
+      brokerDown: () => b.end('killed'),
+      brokerUp: () => b.start(),
     };
     for (const step of story.split(' '))
       await (Number(step) ? wait(Number(step)) : steps[step as keyof typeof steps]());
@@ -78,6 +92,12 @@ it.for([
   });
 });
 
+it('duplicates are reported if a quota by size has evicted the ledger of the copies after a crash', async () => {
+  const story = 'start 15 send 20 send untilCopied kill evictLedger roll 200 start 90';
+  // The count includes the message of the producer of `b`.
+  expect(await outcomeOf(story)).toMatchObject({ copies: 31, events: ['possiblyRepeated'] });
+});
+
 it.for([
   [
     'a retention keeps the copies',
@@ -86,6 +106,11 @@ it.for([
   ['the destination has no time to live', 'start 15 sendOld 20 kill sendOld roll 30 start 90'],
   ['the backlog is younger than the time to live', 'timeToLive start 15 send 20 kill 700 roll 30 send start 90'],
   ['isthmus was stopped in order', 'timeToLive start 15 sendOld 20 stop 20 sendOld roll 30 start 90'],
+  ['isthmus is killed far below a quota that evicts', 'largeQuota start 15 send 20 kill send roll 120 start 90'],
+  [
+    'its broker restarts far below a quota that evicts',
+    'largeQuota start 15 send 20 brokerDown 5 send 90 brokerUp 120',
+  ],
   ['isthmus keeps running', 'timeToLive start 15 sendOld 20 roll 30 sendOld 90'],
 ] as const)('a closed ledger of the destination causes no duplicate and no report if %s', async ([, story]) => {
   expect(await outcomeOf(story)).toEqual({ copies: 20, problems: [], events: [] });

@@ -102,8 +102,11 @@ export interface RemotePin {
    * continues instead of stopping with `pinLost`.
    */
   retains?(segmentId: number, position: SourcePosition): Promise<boolean>;
-  /** The limits with which the remote deletes entries although the pin keeps them. Needs `retains`. @internal */
-  discardRules?(): Promise<readonly DiscardRule[]>;
+  /**
+   * The limits with which the remote can have deleted entries although the pin kept them. `backlogBytes` is the size of the entries
+   * that a segment still has after the pin. Needs `retains`. @internal
+   */
+  discardRules?(backlogBytes: number): Promise<readonly DiscardRule[]>;
   /**
    * Removes the subscription until `open`, `position` or `move` needs it again; it then starts at the end of each segment. Does so
    * only if `isUnused` resolves to true, and this process has no producer from before that call until the removal. Returns true if

@@ -53,7 +53,7 @@ export async function connectTopics(
       const load = () => (of === 'topic' ? state.notes(store).causes : state.causes(namespaceOf(store.topic))).limits();
       const partition = isClassic(topic) ? await new SegmentTopics(topic, layouts).of(segmentId) : undefined;
       const rules = await Promise.all([
-        discardRulesOf(admin, store.topic, timeOfDay(systemClock), { of, load }),
+        discardRulesOf(admin, store.topic, timeOfDay(systemClock), { history: { of, load } }),
         partition === undefined ? [] : countedExpiry(admin, partition, subscription),
       ]);
       return rules.flat();
@@ -75,8 +75,10 @@ export async function connectTopics(
     readSubscription,
     // The producers of a moved topic follow it, and continue their sequence ids.
     keepsProducerNames: isMove,
-    async discardRules() {
-      const rules = await discardRulesOf(to.admin, plainName(destination.topic), timeOfDay(systemClock));
+    async discardRules(backlogBytes) {
+      const rules = await discardRulesOf(to.admin, plainName(destination.topic), timeOfDay(systemClock), {
+        backlogBytes,
+      });
       return rules.filter(({ cause }) => !cause.startsWith(UNREADABLE_LIMITS));
     },
     ...(limit.type === 'answered' ? { maxMessageBytes: limit.bytes } : {}),

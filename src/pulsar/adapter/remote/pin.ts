@@ -60,7 +60,7 @@ export class TopicPin implements RemotePin {
 
   constructor(
     private readonly place: PinPlace & { readonly requests: TopicRequests },
-    readonly discardRules: () => Promise<readonly DiscardRule[]>,
+    readonly discardRules: (backlogBytes: number) => Promise<readonly DiscardRule[]>,
   ) {
     this.consumers = new PinConsumers(place);
   }

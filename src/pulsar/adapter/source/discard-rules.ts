@@ -25,12 +25,18 @@ import {
 const DISCARDING = ['messageTTL', 'backlogQuota', 'backlogQuota for age', 'subscriptionExpirationTime'];
 /** A quota by size is assumed to hold the messages of this time. Otherwise each split and each unload would be reported. */
 const SIZE_QUOTA_SECONDS = 60;
+/** An eviction by size leaves about 90 % of the quota in the backlog. A reader does not get all of that, such as markers. */
+const SHARE_AFTER_EVICTION = 0.5;
 
-/** Takes the policies of a namespace, the settings of the brokers, and the policies of a topic. Undefined ones may not be read. */
+/**
+ * Takes the policies of a namespace, the settings of the brokers, and the policies of a topic. Undefined ones may not be read.
+ * A quota by size is left out if `backlogBytes` is less than its eviction would have left.
+ */
 export function deletingLimits(
   namespace: Values | undefined,
   defaults: Values | undefined,
   own: TopicPolicies = new Map(),
+  backlogBytes = Number.POSITIVE_INFINITY,
 ): { readonly limits: readonly DeletingLimit[]; readonly isComplete: boolean } {
   const applied = namespace && appliedPolicies(namespace, own);
   const { messageTtlSeconds: ttl, subscriptionExpirationMinutes: expiry } = limitsOf(applied, defaults);
@@ -41,7 +47,8 @@ export function deletingLimits(
     limits.push({ cause: `the ${owner} ${policy}`, afterMs: seconds * 1_000 });
   if (ttl !== 'unknown' && ttl > 0) add(`has a time to live of ${ttl} s`, ttl);
   for (const quota of quotas) {
-    if (quota !== 'unknown' && quota.policy === EVICTION)
+    if (quota === 'unknown' || quota.policy !== EVICTION) continue;
+    if (quota.seconds > 0 || backlogBytes >= SHARE_AFTER_EVICTION * quota.bytes)
       add('has a backlog quota that evicts entries', quota.seconds || SIZE_QUOTA_SECONDS);
   }
   if (expiry !== 'unknown' && expiry > 0) add(`deletes subscriptions after ${expiry} idle minutes`, expiry * 60);
@@ -59,7 +66,7 @@ export async function discardRulesOf(
   admin: PulsarAdmin,
   topic: string,
   nowMs: number,
-  history?: LimitHistory,
+  { history, backlogBytes }: { readonly history?: LimitHistory | undefined; readonly backlogBytes?: number } = {},
 ): Promise<DiscardRule[]> {
   const [read, inherited, past = {}] = await Promise.all([
     ownPolicies(admin, topic, DISCARDING.map(policyNamed)),
@@ -69,7 +76,8 @@ export async function discardRulesOf(
   if (read.type === 'unavailable') throw new Error(`the limits of ${topic}: ${read.reason}`);
   if (inherited.type !== 'ok') throw new Error(`the limits of ${namespaceOf(topic)}: ${inherited.reason}`);
   const { namespace, defaults } = inherited.value;
-  const { limits, isComplete } = deletingLimits(namespace, defaults, read.type === 'ok' ? read.value : undefined);
+  const own = read.type === 'ok' ? read.value : undefined;
+  const { limits, isComplete } = deletingLimits(namespace, defaults, own, backlogBytes);
   const rules = limits.map(({ cause, afterMs }) => ({ cause, beforeMs: nowMs - afterMs }));
   const comparable = history?.of === 'namespace' ? deletingLimits(namespace, defaults).limits : limits;
   const { ended } = withLimits(past, comparable, nowMs);

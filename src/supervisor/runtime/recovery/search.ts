@@ -95,6 +95,7 @@ export async function readBackSegment(ports: ReadBackPorts, request: ReadBackReq
   const isWanted = ({ position, chunk }: FoundCopy) =>
     hasReached(lastPosition, position) && (chunk !== undefined || !hasReached(settled, position));
   let entries = 0;
+  let bytes = 0;
   const after = 'failure' in begin ? checkpoint : begin.after;
   let last = after;
   for await (const stored of remote.readBack(segment.segmentId, { after, through: barrier ?? 'end' }, signal)) {
@@ -103,12 +104,13 @@ export async function readBackSegment(ports: ReadBackPorts, request: ReadBackReq
     if (newest !== undefined) request.onRead?.(newest);
     last = newest?.position ?? last;
     entries += stored.length;
+    for (const entry of stored) bytes += entry.bytes.length;
     request.onPiece(copies.filter(isWanted), lastPosition, entries);
   }
   if ('failure' in begin && !(await isRetained())) return begin;
   // A remote deletes whole ledgers, and it still has the ledger of the barrier.
   if (checkpoint !== undefined && after !== undefined && after.ledgerId !== barrier?.ledgerId) {
-    const rules = await orUndefined(() => rulesIfDeleted(remote, segment.segmentId, after));
+    const rules = await orUndefined(() => rulesIfDeleted(remote, segment.segmentId, after, bytes));
     if (rules !== undefined) request.onMissed?.(rules);
   }
   return { end: barrier ?? (await highestKnown(ports, segment, last)), lastPosition };
@@ -119,9 +121,10 @@ async function rulesIfDeleted(
   { pin }: RemoteTopic,
   segmentId: number,
   position: SourcePosition,
+  bytesAfter: number,
 ): Promise<readonly DiscardRule[] | undefined> {
   if (pin?.discardRules === undefined || (await pin.retains?.(segmentId, position))) return undefined;
-  return pin.discardRules();
+  return pin.discardRules(bytesAfter);
 }
 
 /** Returns the end of a sealed segment that need not be searched. The pin must reach it before the remote deletes the segment. */
