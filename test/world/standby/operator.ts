@@ -122,7 +122,10 @@ export class Operator extends Commands<World> {
     if (mayBeMirror) lost.commands++;
     to.wasDeclaredActive = true;
     world.setActive(topic, undefined);
+    const tellOthers = this.watchOthers(lost, to);
+    let name = '';
     const work = (process: string) => {
+      name = process;
       world.loop.trace(() => `${process} begins for ${topic} from ${names.join(' to ')}`);
       world.readOnly.set(process, names[0]);
       return replaceLostCluster(this.optionsOf(process, topic, names, { confirm: async () => confirms }));
@@ -130,6 +133,7 @@ export class Operator extends Commands<World> {
     this.run('failOver', work, (result) => {
       world.count(`failOver:${result?.type ?? 'failed'}`);
       if (mayBeMirror) lost.commands--;
+      tellOthers(name);
       // An attempt may have stored the role, and lost its answer.
       if (mayBeMirror && result?.type !== 'wasNoMirror' && result?.type !== 'elsewhere') lost.giveUp();
       to.isMirror = false;
@@ -158,11 +162,13 @@ export class Operator extends Commands<World> {
       return resyncClassic(this.optionsOf(process, topic, names, { confirm: async () => confirms }));
     };
     if (confirms) to.commands++;
+    const tellOthers = this.watchOthers(from, to);
     this.run(
       'resync',
       work,
       (result) => {
         if (confirms) to.commands--;
+        tellOthers(name);
         world.count(`resync:${result?.outcome ?? 'refused'}`);
         onEnd?.(result !== undefined);
         if (!world.writers.has(name)) return;
@@ -224,9 +230,11 @@ export class Operator extends Commands<World> {
     const isMeant = flags.subscription === undefined;
     if (isMeant) from.commands++;
     for (const one of [from, to]) one.switches++;
+    const tellOthers = this.watchOthers(from, to);
     this.run('switch', work, (result, error) => {
       const hasWritten = world.writers.has(name);
       if (isMeant) from.commands--;
+      tellOthers(name);
       for (const one of hasWritten ? [to] : [from, to]) one.switches--;
       if (confirms && wasAsked) asked.commands--;
       if (hasWritten) {
@@ -244,6 +252,15 @@ export class Operator extends Commands<World> {
         this.judgeFailure(name, startMs, error);
       onEnd?.(result?.isApplied, wasAsked && !confirms);
     });
+  }
+
+  /** Counts a command for the clusters that it does not name. Call the result at its end: one that has changed nothing does not count. */
+  private watchOthers(from: SubscriptionRecord, to: SubscriptionRecord): (process: string) => void {
+    const others = from.others.filter((one) => one !== to);
+    for (const one of others) one.commandsElsewhere++;
+    return (process) => {
+      if (!this.world.writers.has(process)) for (const one of others) one.commandsElsewhere--;
+    };
   }
 
   /** A switch rightly fails if its source lacks the subscription, or if people use one of the two. */

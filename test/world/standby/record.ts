@@ -65,6 +65,10 @@ export class SubscriptionRecord {
   commands = 0;
   /** The running switches that name it, and those that have moved the consumers away from it. */
   switches = 0;
+  /** The commands between two other clusters that are running, or may have stored an active cluster. */
+  commandsElsewhere = 0;
+  /** True if the world begins with a stored role that makes it the mirror of a cluster which has left the topic. */
+  hasOldRole = false;
   /** The consumers of people that are connected, and among them those of a second region. */
   visitors = 0;
   regions = 0;
@@ -87,8 +91,12 @@ export class SubscriptionRecord {
     this.isMirror = isOrdered && this.mayBeMirror;
   }
 
-  /** True if isthmus has created the subscription, a command has named it, or Pulsar syncs it anyway. */
+  /**
+   * True if isthmus has created the subscription, a command has named it, or Pulsar syncs it anyway. A mirror from before the
+   * world began counts once a command has replaced its active cluster.
+   */
   get mayBeMirror(): boolean {
+    if (this.hasOldRole && this.commandsElsewhere > 0) return true;
     const { isReplicated = false, isOneWay } = this.world.mix;
     return this.isCreated || this.wasGivenUp || this.switches > 0 || (isReplicated && !isOneWay);
   }

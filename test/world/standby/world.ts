@@ -375,6 +375,7 @@ export class World {
     const role = { version: 1, cluster: 'b', active: 'old', term: 1, mirror: { newestLedger: '0', departed: 0 } };
     for (const { stored } of this.mix.topics.flatMap((topic) => partitionsOf(this.broker('b'), topic)))
       stored.subscriptionProperties = new Map([[BILLING, { 'isthmus.role': JSON.stringify(role) }]]);
+    for (const topic of this.mix.topics) this.record(this.broker('b'), topic).hasOldRole = true;
     this.actives.clear();
   }
 

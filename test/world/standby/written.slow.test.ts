@@ -90,6 +90,15 @@ it('a mirror follows a skip until the application that has moved there acknowled
   expect(events).toContain('limit:new on a mirror');
 });
 
+it.each([
+  ['a switch', [5, 'switch', 0, 'a', 2]],
+  ['a failover', [5, 'loseCluster', 60]],
+] as const)('the mirror of a cluster that has left the topic goes on after %s between two others', async (_, step) => {
+  // In this order, the application moves to c.
+  const mix = { clusters: ['a', 'c', 'b'], isPrepared: true, hasOldRole: true, isOnCall: true };
+  expect(await eventsOf(mix, [1, 'traffic', 60], step)).toContain('isthmus:acknowledges what is processed');
+});
+
 it('a mirror gets the markers between the messages', async () => {
   expect(await eventsOf({ hasMarkers: true }, [25, 'traffic', 20], [75, 'traffic', 1])).toContain(
     'isthmus:acknowledges what is processed',
