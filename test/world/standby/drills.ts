@@ -86,6 +86,7 @@ export const DRILLS: Readonly<Record<string, Kind>> = {
     most: 1,
     ms: [20_000, 100_000],
     disturbs: true,
+    hitsHome: true,
     apply(world, happening) {
       const { home } = world.application(happening.topic);
       for (const process of world.mix.processes)

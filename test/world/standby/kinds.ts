@@ -20,6 +20,8 @@ export interface Kind {
   readonly ms?: readonly [number, number];
   /** True if isthmus may be late because of it. */
   readonly disturbs?: boolean;
+  /** True if it disturbs the cluster of the application, whichever cluster was drawn. */
+  readonly hitsHome?: boolean;
   /** True if it can wait for a step of a broker. */
   readonly isSudden?: boolean;
   fits?(mix: Mix): boolean;

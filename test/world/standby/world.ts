@@ -213,7 +213,8 @@ export class World {
     if (trigger !== undefined) return void this.waiting.push(happening);
     this.loop.trace(() => `HAPPENS ${describeHappening(happening).trim()}`);
     this.count(kind);
-    if (KINDS[kind]?.disturbs) this.disturb(/Process|Host|File/.test(kind) ? undefined : cluster, ms);
+    const hit = KINDS[kind]?.hitsHome ? this.application(happening.topic).home.name : cluster;
+    if (KINDS[kind]?.disturbs) this.disturb(/Process|Host|File/.test(kind) ? undefined : hit, ms);
     KINDS[kind]?.apply(this, happening, this.broker(cluster));
   }
 

@@ -120,6 +120,12 @@ it('a mirror that has lost its original blocks no producer', async () => {
   expect([events.includes('excused:quota'), events.includes('quota:full')]).toEqual([true, false]);
 });
 
+it('the audit may fill a quota of the cluster that isthmus is cut off from, whichever cluster the happening names', async () => {
+  const backlogQuota = { limitSize: 800, limitTime: -1, policy: 'producer_exception' };
+  const mix = { audit: true, follows: false, limits: { a: { backlogQuota } } };
+  expect(await eventsOf(mix, [80, 'cutOff', 100, 'b'], [81, 'traffic', 60])).toContain('quota:full');
+});
+
 it('a subscription that returns at the end takes nothing from its mirror', async () => {
   // Without the later traffic, the application would visit the standby before the next round.
   const events = await eventsOf({}, [25, 'deleteOriginal', 50], [100, 'traffic', 1]);

@@ -2,6 +2,7 @@
 import type { SupervisorStatus } from '../../../../src/index.js';
 import type { Direction } from '../../judges/record.js';
 import type { Rule } from '../../judges/violation.js';
+import type { KnownFault } from '../../known-faults.js';
 import { historyOf, idOf, messagesOn, partitionsOf } from '../disks.js';
 import { type Drop, dropBacklog, trimTopic } from '../dropped-backlog.js';
 import { lossProblems } from '../judge-losses.js';
@@ -88,8 +89,11 @@ class Course {
 
   private async loseAndRecover(drop: Drop): Promise<void> {
     const { world, act } = this;
-    const lost = await this.lose(drop);
-    await this.until(() => this.isReported, 'truth: silent loss', `the status shows no loss of ${lost.join(' ')}`);
+    const { lost, isTraceless } = await this.lose(drop);
+    const silence = `the status shows no loss of ${lost.join(' ')}`;
+    const knownSilence = () => (isTraceless() ? 'tracelessDrop' : undefined);
+    await this.until(() => this.isReported, 'truth: silent loss', silence, knownSilence);
+    if (world.violations.size > 0) return;
     const kept = this.storedAmong(lost);
     if (drop === 'replicator' && kept.length < lost.length)
       world.report('harm: message', `the audit keeps only ${kept.length} of ${lost.length} lost entries`);
@@ -127,12 +131,13 @@ class Course {
     if (this.isReported) await this.command('verify', '--repair');
   }
 
-  /** Returns the ids of the lost entries. */
-  private async lose(drop: Drop): Promise<string[]> {
+  /** Returns the ids of the lost entries. `isTraceless` is true once the brokers show nothing of them. */
+  private async lose(drop: Drop): Promise<{ lost: string[]; isTraceless: () => boolean }> {
     const { world, act } = this;
     const { topic } = this.direction;
     const source = world.broker('a');
     const earlier = historyOf(source, topic).length;
+    const earlierEnds = partitionsOf(source, topic).map(({ ledgers }) => ledgers.last);
     const sendSome = () => world.application(topic).send({}, 1, source);
     world.stall('a', 'b', (LAG_SECONDS + 2) * 1_000);
     await this.pass(LAG_SECONDS, sendSome);
@@ -145,7 +150,14 @@ class Course {
       .slice(earlier)
       .filter((entry) => entry.origin === undefined && !entry.isMarker);
     this.lastLostAtMs = Math.max(...lost.map(({ publishedAtMs }) => publishedAtMs));
-    return lost.map(idOf);
+    const written = partitionsOf(source, topic)
+      .map(({ ledgers }) => ({ ledgers, end: ledgers.last, isEmptied: ledgers.entries.length === 0 }))
+      .filter(({ end }, index) => end !== earlierEnds[index]);
+    // A dropped marker in the open ledger is a trace too, and so is the end of an emptied partition until it stores again.
+    const isTraceless = () =>
+      written.every(({ ledgers, end, isEmptied }) => isEmptied && ledgers.last > end) &&
+      lost.every((entry) => world.tracelessDrops.explains(this.direction, entry));
+    return { lost: lost.map(idOf), isTraceless };
   }
 
   /** Meanwhile, the clusters delete all that nothing keeps. */
@@ -195,9 +207,14 @@ class Course {
     while (world.operator.running > 0 && world.violations.size === 0) await this.pass(1);
   }
 
-  private async until(isDone: () => boolean, rule: Rule, text: string): Promise<void> {
+  private async until(
+    isDone: () => boolean,
+    rule: Rule,
+    text: string,
+    known?: () => KnownFault | undefined,
+  ): Promise<void> {
     for (let second = 0; second < NOTICE_SECONDS && !isDone(); second++) await this.pass(1);
-    if (!isDone() && this.world.violations.size === 0) this.world.report(rule, text);
+    if (!isDone() && this.world.violations.size === 0) this.world.report(rule, text, known?.());
   }
 
   /** Calls `each` before each second. */

@@ -1,5 +1,6 @@
 /** Acts of the audit whose plans are written down. Nothing else happens in their worlds. */
 import { expect, it, vi } from 'vitest';
+import type { Violation } from '../../judges/violation.js';
 import { PLAIN } from '../plain.js';
 import type { Mix } from '../plan.js';
 import { runWorld } from '../run.js';
@@ -26,6 +27,18 @@ it.each(TYPOS)('a repair brings the missing messages after a $appliedBy with a w
 
 it('messages that have expired before their comparison are reported until they are accepted', async () => {
   expect(await eventsOf({ drop: 'expired' })).toContain('audit act:accepted what has expired');
+});
+
+// The seed 1790039 has found this. Markers fill the last ledger before the drop, and later ones hide the end of the topic.
+it('a drop that leaves no trace counts as the known fault, and ends the act', async () => {
+  const auditAct = { drop: 'expired', keepsLast: true, typo: { ...TYPO, seconds: 70 }, ignoredSeconds: 0 } as const;
+  const broker = { ...PLAIN.broker, entriesPerLedger: 1 };
+  const mix = { ...PLAIN, follows: false, audit: true, isReplicated: true, broker, auditAct };
+  // A comparison must come just before the lag, and the seed decides that.
+  let violations: readonly Violation[] = [];
+  for (let seed = 26; seed < 56 && violations.length === 0; seed++)
+    ({ violations } = await runWorld({ seed, mix, happenings: [] }));
+  expect(violations).toMatchObject([{ rule: 'truth: silent loss', known: 'tracelessDrop' }]);
 });
 
 it('a repair of the last messages of a cleared backlog leaves the deleted ones reported', async () => {
