@@ -28,10 +28,10 @@ import type { StepBackChecker } from '../restores/checker.js';
 import { type KnownWindow, knownOf, upToRenaming } from '../restores/producer-names.js';
 import type { Source } from '../source.js';
 import type { PartReader } from './copy-free-parts.js';
-import type { DeletedCopies } from './deleted-copies.js';
 import { EarlySearches } from './early-searches.js';
 import type { FirstSearch } from './first-search.js';
 import { FreshCall } from './fresh-call.js';
+import type { PossibleRepeats } from './possible-repeats.js';
 import { type ReadBackRequest, type ReadBackResult, readBackSegment } from './search.js';
 
 export interface SearchContext {
@@ -60,7 +60,7 @@ export interface SearchOwner {
   readonly ending: AbortSignal;
   readonly checker: StepBackChecker;
   readonly first: FirstSearch;
-  readonly deletedCopies: DeletedCopies;
+  readonly possibleRepeats: PossibleRepeats;
   dispatch(event: SegmentEvent): void;
   /** Is called before a search returns that a later session has the segment. */
   onFenced(session: number): void;
@@ -275,7 +275,7 @@ export class SegmentSearches {
     const { settled } = this.owner.machine.report();
     const onRead = (entry: StoredEntry) => this.owner.checker.evidence.readBack(segmentId, entry);
     const onMissed = (rules: readonly DiscardRule[]) =>
-      this.owner.deletedCopies.missed(rules, this.owner.machine.report().unsettledSinceMs);
+      this.owner.possibleRepeats.missed(rules, this.owner.machine.report().unsettledSinceMs);
     const isFirst = this.isFirstIn(segmentId, request.checkpoint);
     const copiesBegin = (through: SourcePosition | 'end') => this.owner.first.copiesIn(segment, through, this.reader);
     const result = await readBackSegment(

@@ -35,8 +35,8 @@ import {
   withOpenClearing,
 } from '../../core/replication/index.js';
 import type { CursorRecord, Random, RemoteTopic, SchemaTranslator } from '../../ports/index.js';
-import { DeletedCopies } from '../recovery/deleted-copies.js';
 import { FirstSearch, type FirstSearchContext } from '../recovery/first-search.js';
+import { PossibleRepeats } from '../recovery/possible-repeats.js';
 import { type SearchContext, SegmentSearches } from '../recovery/segment-searches.js';
 import { ConfirmedCursors } from '../recovery/sessions.js';
 import { type CheckerContext, StepBackChecker } from '../restores/checker.js';
@@ -133,7 +133,7 @@ export class SegmentDriver {
   readonly searches: SegmentSearches;
   readonly checker: StepBackChecker;
   private readonly first: FirstSearch;
-  private readonly deletedCopies: DeletedCopies;
+  private readonly possibleRepeats: PossibleRepeats;
   /** True until `start` has found that the source has not gone back in time. Even a drained segment may have new entries then. */
   isUnchecked = true;
   private readonly ending = sharedAbortController();
@@ -166,7 +166,7 @@ export class SegmentDriver {
     this.latestRecord = record;
     this.identity = segmentIdentity(segment.segmentId, record.renamed?.atMs ?? record.createdAtMs ?? 0);
     this.first = new FirstSearch(context, segment.segmentId, record);
-    this.deletedCopies = new DeletedCopies(clock, (cause) =>
+    this.possibleRepeats = new PossibleRepeats(clock, (cause) =>
       context.notice(segment.segmentId, { type: 'possiblyRepeated', cause }),
     );
     this.checker = new StepBackChecker(
@@ -224,8 +224,8 @@ export class SegmentDriver {
       onOutcome: (failure) => this.noteOutcome('read', failure),
       onPassed: () => context.notice(segment.segmentId, { type: 'gapPassed' }),
       dispatch: (event) => {
-        const first = this.deletedCopies.needsPublishTime && event.type === 'read' ? event.entries[0] : undefined;
-        if (first !== undefined) this.deletedCopies.judge(publishedAtMs(first) ?? 0);
+        const first = this.possibleRepeats.needsPublishTime && event.type === 'read' ? event.entries[0] : undefined;
+        if (first !== undefined) this.possibleRepeats.judge(publishedAtMs(first) ?? 0);
         this.dispatch(event);
       },
     });
@@ -259,7 +259,7 @@ export class SegmentDriver {
       ending: this.ending.signal,
       checker: this.checker,
       first: this.first,
-      deletedCopies: this.deletedCopies,
+      possibleRepeats: this.possibleRepeats,
       dispatch: (event) => this.dispatch(event),
       onFenced: (session) => this.endAtOwnFence(session),
     });
@@ -338,7 +338,7 @@ export class SegmentDriver {
     const { segmentId, unsettledSinceMs, ...report } = this.machine.report();
     const limited = report.waitingFor.for === 'entries' ? this.reads.rateLimited : undefined;
     const failure = this.failing.get('write') ?? this.failing.get('acknowledge');
-    const possiblyRepeated = this.deletedCopies.suspicion;
+    const possiblyRepeated = this.possibleRepeats.suspicion;
     const limitedBy = this.limitedBy(report.waitingFor);
     const losses = this.checker.evidence.seals.addToLosses(report.losses);
     const measured = this.backlog.status(unsettledSinceMs ?? (limited && publishedAtMs(limited)));
