@@ -324,7 +324,7 @@ export const MENDED_MUTANTS: readonly TestedMutant[] = [
   },
   {
     what: 'mended: a subscription at the start of a ledger hides a restored cursor',
-    file: 'supervisor/runtime/segment/driver.ts',
+    file: 'supervisor/runtime/restores/left-entry.ts',
     from: 'isStart: record.settled !== undefined',
     to: 'isStart: false',
     test: 'world/mended.slow.test.ts',
