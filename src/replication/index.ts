@@ -52,20 +52,20 @@ export type {
   ReceiverOptions,
   ReplicateClusterOptions,
 } from './cluster/options.js';
-export { createReceiver } from './cluster/receiver/index.js';
-export { replicateCluster } from './cluster/replicate-cluster.js';
-export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './cluster/replication.js';
 export type {
   BlockedBatch,
-  ClusterReport,
-  ClusterReportListener,
-  ClusterStatus,
   ConvergenceCounts,
+  LaggingTopic,
+  LaggingTopicsOptions,
   PeerStatus,
   TopicCounts,
   TopicPeerStatus,
   TopicStatus,
-} from './cluster/status.js';
+} from './cluster/peer-status.js';
+export { createReceiver } from './cluster/receiver/index.js';
+export { replicateCluster } from './cluster/replicate-cluster.js';
+export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './cluster/replication.js';
+export type { ClusterReport, ClusterReportListener, ClusterStatus } from './cluster/status.js';
 export type {
   ClusterStore,
   ReadLimit,

@@ -5,8 +5,8 @@
 
 import { checkFunction, checkObject } from '../../modules/errors.js';
 import { type MetricMeter, type MetricTable, observeMetrics, type RemoveMetrics } from '../../modules/meter.js';
+import type { PeerStatus } from './peer-status.js';
 import type { ClusterReplication } from './replication.js';
-import type { PeerStatus } from './status.js';
 
 const METRICS = {
   'cluster.health': ['gauge', '{cluster}', 'Is 1 for the present `state`: healthy, unhealthy or unknown.'],

@@ -2,7 +2,7 @@
 import { checkFunction, checkInteger, checkObject, refuseArgument, show } from '../../modules/errors.js';
 import type { Caps } from '../../modules/merge-rule/internal.js';
 import { checkHost, checkHostObject, type Limits, limitsOf } from '../send-queue/internal.js';
-import type { Now, Peer, ReplicateClusterOptions } from './options.js';
+import type { Now, Peer, ReceiverOptions, ReplicateClusterOptions } from './options.js';
 import type { ClusterStore } from './store.js';
 
 const DEFAULT_CAPS: Caps = { maxSegments: 64, maxEntryBucketsPerSegment: 16 };
@@ -57,4 +57,14 @@ export function checkPeer<Data>(name: string, peer: Peer<Data>, cluster: string)
     refuseArgument(`${label}.startAt`, startAt, '"earliest" or "latest"');
   }
   if (maxBytesPerSecond !== undefined) checkInteger(`${label}.maxBytesPerSecond`, maxBytesPerSecond, 1);
+}
+
+export function checkReceiver<Data>(store: ClusterStore<Data>, options: ReceiverOptions): void {
+  checkObject('store', store);
+  for (const name of ['topic', 'transaction', 'loadState'] as const) checkFunction(`store.${name}`, store[name]);
+  checkObject('options', options);
+  if (typeof options.cluster !== 'string' || options.cluster === '') {
+    refuseArgument('options.cluster', options.cluster, 'the name of this cluster');
+  }
+  checkFunction('options.now', options.now);
 }

@@ -44,9 +44,13 @@ export interface MemoryStoreOptions<Data> {
   readonly keepsRecords?: boolean;
   /** With true, the store has `deleteTopic`, `saveGeneration` and `listGenerations`. */
   readonly savesGenerations?: boolean;
+  /** With true, the store names its life, and begins a new one at each `restore`. */
+  readonly hasLives?: boolean;
   /** For `backlog` and the limit of a read. Default: the `length` of a batch, or 1. */
   readonly sizeOf?: (data: Data) => number;
 }
+
+let lives = 0;
 
 /**
  * A correct store in memory. The functions for tests, such as `produce` and `delete`, take effect at once. A transaction that they
@@ -60,6 +64,10 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   reasonToReject: ((batch: Data, topic: string) => string | undefined) | undefined;
   /** The record of `saveState`. */
   state: string | undefined;
+  /** The present life, with the option `hasLives`. */
+  life: string | undefined;
+  /** How far the clock of this store is ahead of `now`. */
+  skewMs = 0;
   #topics = new Map<string, MemoryTopic<Data>>();
   /** The end of the last transaction of each topic. */
   readonly #locks = new Map<string, Promise<unknown>>();
@@ -69,6 +77,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   readonly listGenerations?: () => Promise<readonly TopicId[]>;
 
   constructor(private readonly options: MemoryStoreOptions<Data> = {}) {
+    this.beginLife();
     if (!options.savesGenerations) return;
     const all = () => Array.from(this.#topics, ([name, { generation }]) => ({ name, generation }));
     this.listGenerations = () => this.#call('listGenerations', undefined, all);
@@ -77,6 +86,11 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   /** All calls, without the two steps of a commit. */
   get callCount(): number {
     return [...this.calls].reduce((sum, [call, count]) => (call.startsWith('commit') ? sum : sum + count), 0);
+  }
+
+  /** Does nothing without the option `hasLives`. */
+  beginLife(): void {
+    if (this.options.hasLives) this.life = `life${++lives}`;
   }
 
   create(name: string, layout?: Layout): TopicId {
@@ -147,6 +161,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
     this.#topics = copyOf(topics);
     this.state = state;
     this.#undisturbed.clear();
+    this.beginLife();
   }
 
   listTopics(): Promise<readonly string[]> {
@@ -205,7 +220,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
     const { sizeOf = (data: Data) => (data as { length?: number }).length ?? 1 } = this.options;
     const segment = (segmentId: number): MemorySegment<Data> => current()?.segments.get(segmentId) ?? { batches: [] };
     return {
-      facts: () => this.#call('facts', name, () => factsOf(current())),
+      facts: () => this.#call('facts', name, () => this.#withLife(factsOf(current()))),
       get: (key) => this.#call('get', name, () => current()?.records.get(key)),
       lastPosition: (segmentId) => this.#call('lastPosition', name, () => segment(segmentId).last),
       read: (segmentId, after, { maxBatches, maxBytes }) =>
@@ -287,6 +302,10 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
     };
   }
 
+  #withLife<Facts extends object>(facts: Facts | undefined): Facts | undefined {
+    return facts && this.life !== undefined ? { ...facts, life: this.life } : facts;
+  }
+
   #withoutMissing<Functions extends object>(functions: Functions): Functions {
     const { without = [], hasLayouts = true } = this.options;
     for (const name of hasLayouts ? without : [...without, 'saveLayout']) Reflect.deleteProperty(functions, name);
@@ -302,9 +321,10 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   #append(topic: MemoryTopic<Data>, segmentId: number, data: Data, origin?: string, stamp?: Stamp): SourcePosition {
     const segment = segmentOf(topic, segmentId);
     const atMs = this.options.now?.() ?? 1;
-    const position = nextPosition(segment.last, atMs);
+    const position = nextPosition(segment.last, atMs + this.skewMs);
     segment.last = position;
-    segment.batches.push({ position, data, isCopy: origin !== undefined, origin, atMs, stamp });
+    const batch = { position, data, isCopy: origin !== undefined, origin, atMs, stamp };
+    segment.batches.push(batch.isCopy || this.life === undefined ? batch : { ...batch, life: this.life });
     return position;
   }
 

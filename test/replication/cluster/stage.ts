@@ -141,7 +141,9 @@ export class StageCluster {
   produce(name: string, batch: string, segmentId = 0): Write {
     const position = this.store.produce(name, batch, segmentId);
     this.#running?.replication.wake(name, segmentId);
-    return { topic: { name, generation: this.store.factsOf(name)?.generation ?? 0 }, segmentId, position };
+    const topic = { name, generation: this.store.factsOf(name)?.generation ?? 0 };
+    const { life } = this.store;
+    return { topic, segmentId, position, ...(life !== undefined && { life }) };
   }
 
   codes(): ClusterReport['code'][] {

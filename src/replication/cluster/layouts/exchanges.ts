@@ -2,7 +2,7 @@
 
 import type { PeerState } from '../../../modules/merge-rule/internal.js';
 import type { ExchangeResult } from '../../convergence/index.js';
-import type { ConvergenceCounts } from '../status.js';
+import type { ConvergenceCounts } from '../peer-status.js';
 import type { TopicId } from '../store.js';
 import { describeRefusal, type Exchanged, type Failed, failed, type Refusal } from '../wire/index.js';
 import type { LayoutsOptions } from './options.js';

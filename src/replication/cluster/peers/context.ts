@@ -1,6 +1,6 @@
 import type { ClusterClock } from '../clock.js';
 import type { ReceiverOptions } from '../options.js';
-import type { BlockedBatch } from '../status.js';
+import type { BlockedBatch } from '../peer-status.js';
 import type { ClusterStore } from '../store.js';
 import type { GuardedPeer, SenderControls } from '../topics/index.js';
 

@@ -1,8 +1,8 @@
 /** The peers of a cluster, and the operations on them. Each operation is stored first, and the senders then follow the stored state. */
 import { checkObject, refuseArgument } from '../../../modules/errors.js';
 import type { Peer } from '../options.js';
+import type { BlockedBatch } from '../peer-status.js';
 import { checkPeer } from '../settings.js';
-import type { BlockedBatch } from '../status.js';
 import type { PeersContext, Senders } from './context.js';
 import { GivenPeer } from './given-peer.js';
 import { memberOf, withMember, withoutPeer, withPause } from './state.js';

@@ -2,7 +2,7 @@
 import { formatSourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes, ReplicatedSegment } from '../../send-queue/index.js';
 import type { SegmentRecord } from '../../send-queue/internal.js';
-import type { TopicPeerStatus } from '../status.js';
+import type { TopicPeerStatus } from '../peer-status.js';
 import type { Backlogs } from './backlogs.js';
 import type { Pair } from './pair.js';
 

@@ -2,7 +2,7 @@
 import { formatSourcePosition } from '../../../modules/entry/index.js';
 import { show } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../send-queue/index.js';
-import type { BlockedBatch, PeerStatus, TopicCounts, TopicPeerStatus } from '../status.js';
+import type { BlockedBatch, PeerStatus, TopicCounts, TopicPeerStatus } from '../peer-status.js';
 import type { Pair } from './pair.js';
 
 const MAX_BLOCKED = 100;

@@ -9,7 +9,7 @@ import {
   withSkippedBlockage,
 } from '../../send-queue/internal.js';
 import type { ReportFacts } from '../clock.js';
-import type { TopicPeerStatus } from '../status.js';
+import type { TopicPeerStatus } from '../peer-status.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
 import { Lag, type Span } from './lag.js';
 import { OpenLoop } from './open-loop.js';
