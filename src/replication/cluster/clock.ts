@@ -1,8 +1,9 @@
 /** The one clock of a replication, and the way of its reports to the host. */
 import { IsthmusError, messageOf, show } from '../../modules/errors.js';
-import { type TaskHost, Tasks } from '../../modules/tasks/index.js';
+import { type TaskHost, Tasks, TICK_MS } from '../../modules/tasks/index.js';
 import type { ReplicationReportListener } from '../send-queue/index.js';
 import { LoopRun, ReadTurns, type SharedClock } from '../send-queue/internal.js';
+import type { Now } from './options.js';
 import type { ClusterReport } from './status.js';
 
 /** Where something has happened, and why. */
@@ -18,13 +19,29 @@ export class ClusterClock extends Tasks<ClusterReport, ReportFacts> {
   readonly #awaited = new Set<(error: Error) => void>();
   /** The repeated failures that have been reported since `sinceMs`. */
   #window = { sinceMs: 0, ofTopics: new Set<string>(), others: new Set<string>() };
+  readonly #now: Now;
+  #lastNowMs: number;
+  #elapsedMs = 0;
+  #lastTick = { nowMs: 0, elapsedMs: 0 };
 
-  constructor(host: TaskHost<ClusterReport>) {
+  constructor(host: TaskHost<ClusterReport> & { readonly now: Now }) {
     super(host);
+    this.#now = () => host.now();
+    this.#lastNowMs = host.now();
+    this.every(TICK_MS, () => this.#advance());
     const rejectAll = (): void => {
       for (const reject of this.#awaited) reject(endError());
     };
     this.done.then(rejectAll, rejectAll);
+  }
+
+  /**
+   * The time since the start, for what the status measures. It sums the forward steps of the host's `now`, and each tick adds at least
+   * its own length. `nowMs` counts only the ticks, so it falls behind in a busy process, which is the safe side for a timer.
+   */
+  get elapsedMs(): number {
+    this.#advance();
+    return this.#elapsedMs;
   }
 
   report(code: ClusterReport['code'], problem: string, facts: ReportFacts = {}): ClusterReport {
@@ -60,6 +77,16 @@ export class ClusterClock extends Tasks<ClusterReport, ReportFacts> {
 
   protected failAlone(error: unknown): void {
     this.failLoop(error);
+  }
+
+  #advance(): void {
+    const hostMs = this.#now();
+    if (hostMs > this.#lastNowMs) this.#elapsedMs += hostMs - this.#lastNowMs;
+    this.#lastNowMs = hostMs;
+    const tickedMs = this.nowMs - this.#lastTick.nowMs;
+    if (tickedMs === 0) return;
+    this.#elapsedMs = Math.max(this.#elapsedMs, this.#lastTick.elapsedMs + tickedMs);
+    this.#lastTick = { nowMs: this.nowMs, elapsedMs: this.#elapsedMs };
   }
 
   #isNew({ code, peer, topic, message }: ClusterReport): boolean {

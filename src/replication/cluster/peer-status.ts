@@ -15,13 +15,19 @@ export interface BlockedBatch {
 /** The state of one topic for one peer. */
 export interface TopicPeerStatus {
   readonly peer: string;
-  /** A topic is `starting` until it has been compared with the peer, and `waiting` until the peer has the same generation. */
+  /**
+   * A topic is `starting` until it has been compared with the peer, and while it cannot be read and no write is known. It is `waiting`
+   * until the peer has the same generation. It is `caughtUp` as of the last look at it.
+   */
   readonly state: 'starting' | 'caughtUp' | 'copying' | 'waiting' | 'blocked' | 'paused';
   /** Why the topic waits, or what fails. */
   readonly reason: string | undefined;
-  /** The time since the oldest unconfirmed write was known. It is undefined while that is unknown, as after a start. */
+  /**
+   * How old a write that the peer lacks can be. It includes the time since the last look at the topic. It is undefined while that is
+   * unknown: after a start, and while the topic cannot be read.
+   */
   readonly lagMs: number | undefined;
-  /** The sum for all segments, if the store has `backlog`. */
+  /** The sum for all segments as last counted, if the store has `backlog`. */
   readonly backlog: SegmentBacklog | undefined;
   readonly segments: readonly ReplicatedSegment[];
 }
@@ -35,7 +41,8 @@ export interface TopicStatus extends TopicId {
 
 /** A topic that one peer does not have whole, or is not known to have whole. */
 export interface LaggingTopic extends Omit<TopicPeerStatus, 'segments'> {
-  readonly topic: TopicId;
+  /** The generation is undefined until the topic has been read. */
+  readonly topic: { readonly name: string; readonly generation: number | undefined };
 }
 
 /** The options of `laggingTopics`. */
@@ -66,8 +73,16 @@ export interface PeerStatus {
   readonly state: 'starting' | 'connected' | 'unreachable' | 'paused' | 'absent';
   /** The text of the report, while the peer is unreachable. */
   readonly failure: string | undefined;
-  /** The highest lag of a topic. It is undefined while it is unknown for a topic. */
+  /**
+   * The highest lag of a topic, or the age of the last list of topics if that is higher. It is undefined while it is unknown for a topic,
+   * and while `listTopics` fails.
+   */
   readonly lagMs: number | undefined;
+  /**
+   * The sum for all topics, if the store has `backlog`. It is undefined unless each topic has been counted, or seen without a backlog,
+   * within the last minute. A topic that keeps up is not counted, so the writes of the last 5 s can be missing.
+   */
+  readonly backlog: SegmentBacklog | undefined;
   readonly topics: TopicCounts;
   /** The first 100 batches that block a segment. */
   readonly blocked: readonly BlockedBatch[];

@@ -6,7 +6,7 @@ import type { PeerFacts } from './verdict.js';
 
 export function peerStatus({ member, sender }: PeerFacts, convergence: ConvergenceCounts): PeerStatus {
   const { name, skippedBatches, losses } = member;
-  const { failing, waitingExample, ...shown } = sender ?? withoutSender(member);
+  const { failing, waitingExample, knownLagMs, leastSeenTopic, ...shown } = sender ?? withoutSender(member);
   return { ...shown, peer: name, skippedBatches, losses, convergence };
 }
 
@@ -16,6 +16,9 @@ function withoutSender({ name, isGiven }: Membership): SenderStatus {
     state: isGiven ? 'starting' : 'absent',
     failure: undefined,
     lagMs: undefined,
+    knownLagMs: 0,
+    leastSeenTopic: undefined,
+    backlog: undefined,
     topics: { starting: 0, caughtUp: 0, copying: 0, waiting: 0, blocked: 0, paused: 0 },
     blocked: [],
     pinnedSegments: 0,

@@ -1,13 +1,11 @@
 /** The findings about the topics that are sent to one peer. */
 import { show } from '../../../modules/errors.js';
 import type { Membership } from '../peers/index.js';
-import type { SenderStatus } from '../topics/index.js';
+import { FAR_BEHIND_MS, type SenderStatus } from '../topics/index.js';
 import { detail, type Finding, fault, unknown } from './finding.js';
 
-const FAR_BEHIND_MS = 60_000;
-
 export function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Membership): Iterable<Finding> {
-  const { state, failure, topics, blocked, failing, waitingExample, lagMs } = sender;
+  const { state, failure, topics, blocked, failing, waitingExample, lagMs, knownLagMs } = sender;
   // A pause or an outage explains all other findings of the peer.
   if (state === 'paused') return yield fault(`The peer ${peer} is paused, so it gets nothing. Call resume.`);
   if (state === 'unreachable') {
@@ -35,17 +33,29 @@ export function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Me
   if (paused > 0) {
     yield fault(`A pause keeps ${countOf(paused)} from the peer ${peer}. Call resume with the name of each topic.`);
   }
-  if (lagMs !== undefined && lagMs > FAR_BEHIND_MS) {
+  if (knownLagMs > FAR_BEHIND_MS) {
     const remedy =
       topics.blocked + topics.waiting + failing.count > 0
         ? 'First solve the other problems of this peer.'
         : 'If the lag does not fall, check the link, its maxBytesPerSecond and the store of the peer.';
-    yield fault(`The peer ${peer} is ${Math.floor(lagMs / 1000)} s behind. ${remedy}`);
+    yield fault(`The peer ${peer} is ${Math.floor(knownLagMs / 1000)} s behind. ${remedy}`);
+  } else if (lagMs !== undefined && lagMs > FAR_BEHIND_MS) {
+    yield unknown(`The peer ${peer} can be up to ${Math.ceil(lagMs / 1000)} s behind, ${unseen(sender)}`);
   }
   if (state !== 'connected') yield unknown(`The peer ${peer} has not answered yet.`);
   else if (topics.starting > 0) {
     yield unknown(`The peer ${peer} has not been compared yet for ${countOf(topics.starting)}.`);
   } else if (lagMs === undefined) yield unknown(`The lag of the peer ${peer} is not known yet.`);
+}
+
+/** Ends the sentence about a lag that no known write explains. */
+function unseen({ leastSeenTopic }: SenderStatus): string {
+  const remedy = 'check the speed of the store and the load of this process.';
+  if (leastSeenTopic === undefined) {
+    return `because a new topic can have been unseen for that long. Unless there are over 50,000 topics, ${remedy}`;
+  }
+  const cause = `because the last look at the topic ${show(leastSeenTopic)} is that old. Only a write without wake waits for a look.`;
+  return `${cause} The polls reach about 2,000 segments in a minute. If you have fewer, ${remedy}`;
 }
 
 function countOf(topics: number): string {

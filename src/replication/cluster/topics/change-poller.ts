@@ -1,12 +1,15 @@
-/** Finds the changes for which the host has not called `wake`. It has a budget, so it visits few topics at each tick, and many in turn. */
+/**
+ * Finds the changes for which the host has not called `wake`. It has a budget, so it visits few topics at each tick, and many in turn:
+ * first the topic whose last look is the oldest.
+ */
 
 import { OVERDUE_MS, TICK_MS } from '../../../modules/tasks/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import { layoutOf } from '../records.js';
+import { ByAge } from './by-age.js';
 import type { Catalog } from './catalog.js';
 import type { Context } from './context.js';
 import { findNews } from './news.js';
-import { Rotation } from './rotation.js';
 import type { Topic } from './topic.js';
 
 const CALLS_PER_TICK = 7;
@@ -20,13 +23,13 @@ const PATIENCE_MS = 1_000;
 const WOKEN_EVERY_MS = 1_000;
 
 export class ChangePoller<Data, Message extends MessageHashes> {
-  readonly #inTurn: Rotation<string>;
+  /** Each name, by the elapsed time of its last poll, or of a later look of its loops. */
+  readonly #inTurn = new ByAge<string>();
   readonly #outOfTurn = new Set<string>();
   /** The start of each poll under way. */
   readonly #running = new Map<string, number>();
   readonly #failures = new Map<string, string>();
-  /** The time of the next poll in turn, for each topic that the host has woken. */
-  readonly #dueMs = new WeakMap<Topic<Data, Message>, number>();
+  readonly #woken = new WeakSet<Topic<Data, Message>>();
   /** It is negative after a topic with many segments. */
   #calls = 0;
   /** The polls that wait for a slot. */
@@ -35,9 +38,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
   constructor(
     private readonly context: Context<Data, Message>,
     private readonly catalog: Catalog<Data, Message>,
-  ) {
-    this.#inTurn = new Rotation(catalog.names);
-  }
+  ) {}
 
   /** The report of a topic whose last poll has failed. */
   get failure(): string | undefined {
@@ -48,12 +49,23 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     return undefined;
   }
 
+  /** True while a new topic cannot be read. It has no pair that could show that. */
+  get failsOnUnread(): boolean {
+    return this.catalog.unread.keys().some((name) => this.#failures.has(name));
+  }
+
   failureOf(name: string): string | undefined {
     return this.#failures.get(name);
   }
 
   takeWake(topic: Topic<Data, Message>): void {
-    if (!this.#dueMs.has(topic)) this.#dueMs.set(topic, 0);
+    this.#woken.add(topic);
+  }
+
+  /** A topic whose pairs have all been seen since its last poll goes back in the line. */
+  takeSeen(name: string): void {
+    const pairs = this.catalog.get(name)?.pairs.filter((pair) => pair.isOpen || pair.needsPoll) ?? [];
+    if (pairs.length > 0) this.#inTurn.advance(name, Math.min(...pairs.map((pair) => pair.seenAtMs)));
   }
 
   pollSoon(name: string): void {
@@ -63,12 +75,8 @@ export class ChangePoller<Data, Message extends MessageHashes> {
   /** Polls outside the budget. */
   pollNow(name: string): void {
     const { clock, slots } = this.context;
-    const sinceMs = this.#running.get(name);
-    if (sinceMs !== undefined) {
-      if (clock.nowMs - sinceMs < OVERDUE_MS) return;
-      const problem = `a poll has not answered for ${OVERDUE_MS / 1000} s`;
-      this.#failures.set(name, clock.report('callOverdue', problem, { topic: name }).message);
-    }
+    this.#inTurn.set(name, clock.elapsedMs);
+    if (this.#isUnderWay(name)) return;
     this.#running.set(name, clock.nowMs);
     clock.start(async () => {
       try {
@@ -77,9 +85,9 @@ export class ChangePoller<Data, Message extends MessageHashes> {
           this.#waiting--;
           return this.#poll(name);
         });
-        this.#failures.delete(name);
+        this.#setFailure(name, undefined);
       } catch (cause) {
-        this.#failures.set(name, clock.report('callFailed', 'a poll has failed', { topic: name, cause }).message);
+        this.#setFailure(name, clock.report('callFailed', 'a poll has failed', { topic: name, cause }).message);
         this.pollSoon(name);
       }
       this.#running.delete(name);
@@ -88,6 +96,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
 
   tick(): void {
     const { clock, isStoreBusy } = this.context;
+    this.#reportOverdue();
     const isBusy = isStoreBusy();
     const ticks = isBusy || this.catalog.names.size >= JOINED.fromTopics ? JOINED.ticks : 1;
     if (clock.nowMs % (ticks * TICK_MS) !== 0 || this.#waiting > 0 || this.#isPolling) return;
@@ -96,14 +105,10 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     for (const name of this.#outOfTurn) {
       if (this.#calls <= shares * CALLS_IN_TURN) break;
       this.#outOfTurn.delete(name);
-      this.#spendOn(name);
+      this.#calls -= this.#callsFor(name);
+      this.pollNow(name);
     }
-    if (this.#calls <= 0) return;
-    for (const name of this.#inTurn.next()) {
-      if (!this.#takeTurn(name)) continue;
-      this.#spendOn(name);
-      if (this.#calls <= 0) return;
-    }
+    for (const name of this.#takeTurns()) this.pollNow(name);
   }
 
   get #isPolling(): boolean {
@@ -112,20 +117,42 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     return false;
   }
 
-  /** Returns false if the topic leaves out this turn. */
-  #takeTurn(name: string): boolean {
-    const { nowMs } = this.context.clock;
-    const topic = this.catalog.get(name);
-    const dueMs = topic && this.#dueMs.get(topic);
-    if (topic === undefined || dueMs === undefined) return true;
-    if (nowMs < dueMs) return false;
-    this.#dueMs.set(topic, nowMs + WOKEN_EVERY_MS);
-    return true;
+  /** Spends the rest of the budget, and returns the names to poll. */
+  #takeTurns(): string[] {
+    const { elapsedMs } = this.context.clock;
+    const names: string[] = [];
+    for (const { member: name, atMs } of this.#inTurn) {
+      if (this.#calls <= 0) break;
+      const topic = this.catalog.get(name);
+      const canWait = topic !== undefined && this.#woken.has(topic) && elapsedMs + TICK_MS - atMs <= WOKEN_EVERY_MS;
+      if (!this.catalog.names.has(name)) this.#inTurn.delete(name);
+      else if (!canWait && !this.#isUnderWay(name)) {
+        this.#calls -= this.#callsFor(name);
+        names.push(name);
+      }
+    }
+    return names;
   }
 
-  #spendOn(name: string): void {
-    this.#calls -= this.#callsFor(name);
-    this.pollNow(name);
+  /** An overdue poll does not count, so that another one follows it. */
+  #isUnderWay(name: string): boolean {
+    const sinceMs = this.#running.get(name);
+    return sinceMs !== undefined && this.context.clock.nowMs - sinceMs < OVERDUE_MS;
+  }
+
+  #reportOverdue(): void {
+    const { clock } = this.context;
+    for (const [name, sinceMs] of this.#running) {
+      if (clock.nowMs - sinceMs !== OVERDUE_MS) continue;
+      const problem = `a poll has not answered for ${OVERDUE_MS / 1000} s`;
+      this.#setFailure(name, clock.report('callOverdue', problem, { topic: name }).message);
+    }
+  }
+
+  #setFailure(name: string, failure: string | undefined): void {
+    if (failure === undefined) this.#failures.delete(name);
+    else this.#failures.set(name, failure);
+    this.catalog.get(name)?.setUnreadable(failure !== undefined);
   }
 
   /** The pairs without a loop share their reads. Each open loop reads the layout and the segments by itself. */
@@ -139,12 +166,11 @@ export class ChangePoller<Data, Message extends MessageHashes> {
   }
 
   async #poll(name: string): Promise<void> {
+    const startMs = this.context.clock.elapsedMs;
     const topic = await this.catalog.refresh(name);
     if (topic === undefined) return;
     for (const pair of topic.pairs) pair.pollLoop();
     const parked = topic.pairs.filter((pair) => pair.needsPoll);
-    for (const [pair, news] of await findNews(this.context, topic, parked)) {
-      if (news !== 'none') pair.stir(news === 'copies' ? 'spare' : 'background');
-    }
+    for (const [pair, news] of await findNews(this.context, topic, parked)) pair.takeNews(news, startMs);
   }
 }

@@ -32,4 +32,6 @@ export interface Context<Data, Message> {
   isStoreBusy(): boolean;
   /** A loop has found that the store of this cluster was restored. */
   onSourceRestored(): void;
+  /** A pair of this topic has got a later `seenAtMs`. */
+  onSeen(topic: string): void;
 }

@@ -1,6 +1,8 @@
 /** The sending side of a cluster: a loop for each topic and peer that has work, and a small record for all others. */
 export type { TopicHooks } from './context.js';
+export { FAR_BEHIND_MS } from './lag.js';
 export type { SenderStatus } from './pair-tally.js';
+export type { PeerCounts } from './peer-history.js';
 export type { GuardedPeer, SenderControls } from './peer-sender.js';
 export { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from './stored-progress.js';
 export { Topics, type TopicsStatus } from './topics.js';

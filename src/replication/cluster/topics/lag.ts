@@ -1,6 +1,7 @@
 /**
  * The unconfirmed writes of one topic for one peer, by the time at which they were known. A loop that has caught up confirms them all.
  * Under steady writes it never catches up. The ends of the segments then show which positions include the writes up to a certain time.
+ * All times are elapsed times of the clock.
  */
 import type { SourcePosition } from '../../../modules/entry/index.js';
 
@@ -13,6 +14,8 @@ export type End = { readonly segmentId: number } & (
 /** One for each segment. */
 export type Ends = readonly End[];
 
+/** A peer with a higher lag is not healthy. */
+export const FAR_BEHIND_MS = 60_000;
 /** A loop that keeps up usually catches up within this time, which saves the calls for the ends. */
 const FIRST_ENDS_MS = 300;
 /** A long lag needs less precision, which keeps the list of spans short. */
@@ -23,6 +26,8 @@ export interface Span {
   readonly sinceMs: number;
   /** A span takes writes until its ends are being read. If that read fails, a later span confirms these writes. */
   ends: Ends | 'open' | 'unknown';
+  /** Its ends include each write from before this time, also those that are not known. */
+  closedAtMs?: number;
   isConfirmed: boolean;
 }
 
@@ -52,6 +57,7 @@ export class Lag {
     if (nowMs - loopSinceMs < FIRST_ENDS_MS) return undefined;
     if (nowMs - last.sinceMs < Math.max(FIRST_ENDS_MS, lagMs / SPANS_PER_LAG)) return undefined;
     last.ends = 'unknown';
+    last.closedAtMs = nowMs;
     this.#isReadingEnds = true;
     return last;
   }
@@ -62,9 +68,12 @@ export class Lag {
     else if (!span.isConfirmed) this.takeWrite(nowMs);
   }
 
-  /** Confirms the last span whose ends the peer has, and all earlier spans. */
-  confirm(hasReached: (ends: Ends) => boolean): void {
-    this.#confirmFirst(this.#spans.findLastIndex(({ ends }) => typeof ends === 'object' && hasReached(ends)) + 1);
+  /** Confirms the last span whose ends the peer has, and all earlier spans. Returns that span. */
+  confirm(hasReached: (ends: Ends) => boolean): Span | undefined {
+    const index = this.#spans.findLastIndex(({ ends }) => typeof ends === 'object' && hasReached(ends));
+    const span = this.#spans[index];
+    this.#confirmFirst(index + 1);
+    return span;
   }
 
   confirmAll(): void {

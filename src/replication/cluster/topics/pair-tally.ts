@@ -3,6 +3,7 @@ import { formatSourcePosition } from '../../../modules/entry/index.js';
 import { show } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import type { BlockedBatch, PeerStatus, TopicCounts, TopicPeerStatus } from '../peer-status.js';
+import { ByAge } from './by-age.js';
 import type { Pair } from './pair.js';
 
 const MAX_BLOCKED = 100;
@@ -13,12 +14,19 @@ type State = TopicPeerStatus['state'];
 export interface SenderStatus extends Omit<PeerStatus, 'skippedBatches' | 'losses' | 'convergence'> {
   /** The topics whose calls fail now, and the report of one of them. */
   readonly failing: { readonly count: number; readonly example: string | undefined };
+  /** The age of the oldest write that is known and unconfirmed. The rest of the lag is time without a look. */
+  readonly knownLagMs: number;
+  /** The topic with the oldest look. Undefined if the list of topics is older. */
+  readonly leastSeenTopic: string | undefined;
   /** Names one topic that waits, and says why. */
   readonly waitingExample: string | undefined;
 }
 
 export class PairTally<Data, Message extends MessageHashes> {
   readonly lagging = new Set<Pair<Data, Message>>();
+  /** All other pairs, by their last look. */
+  readonly quiet = new ByAge<Pair<Data, Message>>();
+  readonly unreadable = new Set<Pair<Data, Message>>();
   readonly #failing = new Set<Pair<Data, Message>>();
   /** All other pairs have caught up. */
   readonly #byState: Readonly<Record<Exclude<State, 'caughtUp'>, Set<Pair<Data, Message>>>> = {
@@ -32,9 +40,17 @@ export class PairTally<Data, Message extends MessageHashes> {
 
   constructor(private readonly pairs: ReadonlySet<Pair<Data, Message>>) {}
 
+  /** The pairs that lag, fail or have not caught up. A pair can occur several times. */
+  get troubled(): Pair<Data, Message>[] {
+    return [this.lagging, this.#failing, ...Object.values(this.#byState)].flatMap((pairs) => [...pairs]);
+  }
+
   take(pair: Pair<Data, Message>): void {
     const { state } = pair;
     include(this.lagging, pair, pair.lag !== undefined);
+    if (pair.lag !== undefined) this.quiet.delete(pair);
+    else if (this.quiet.timeOf(pair) !== pair.seenAtMs) this.quiet.set(pair, pair.seenAtMs);
+    include(this.unreadable, pair, pair.isUnreadable);
     include(this.#failing, pair, pair.failure !== undefined && state !== 'paused');
     if (state !== 'caughtUp' && this.#byState[state].has(pair)) return;
     for (const pairs of Object.values(this.#byState)) pairs.delete(pair);
@@ -52,7 +68,9 @@ export class PairTally<Data, Message extends MessageHashes> {
   }
 
   remove(pair: Pair<Data, Message>): void {
-    for (const pairs of [this.lagging, this.#failing, this.#pins, ...Object.values(this.#byState)]) pairs.delete(pair);
+    const { lagging, quiet, unreadable } = this;
+    const all = [lagging, quiet, unreadable, this.#failing, this.#pins, ...Object.values(this.#byState)];
+    for (const pairs of all) pairs.delete(pair);
   }
 
   /** `unread` is the number of topics that have no pair yet. */

@@ -12,6 +12,7 @@ import type { ReportFacts } from '../clock.js';
 import type { TopicPeerStatus } from '../peer-status.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
 import { Lag, type Span } from './lag.js';
+import type { News } from './news.js';
 import { OpenLoop } from './open-loop.js';
 import { type PeerSide, type TopicSide, URGENCIES, type Urgency } from './sides.js';
 import type { ProgressOwner } from './stored-progress.js';
@@ -54,11 +55,15 @@ export class Pair<Data, Message extends MessageHashes> {
   /** The operations that change its stored progress now. */
   #holds = 0;
 
-  /** `isOld` says that the writes of the topic can have any age, so the lag is unknown until the first comparison. */
+  /**
+   * `isOld` says that the writes of the topic can have any age, so the lag is unknown until the first comparison. A look has shown that
+   * the peer has each write from before `seenAtMs`, which is an elapsed time.
+   */
   constructor(
     readonly topic: TopicSide & { pairs: readonly Pair<Data, Message>[] },
     readonly sender: PeerSide<Data, Message> & Keepers<Pair<Data, Message>>,
     private readonly isOld: boolean,
+    public seenAtMs: number,
   ) {}
 
   get place(): ReportFacts {
@@ -93,13 +98,23 @@ export class Pair<Data, Message extends MessageHashes> {
     return this.#hasStarted || !this.isOld;
   }
 
+  get isUnreadable(): boolean {
+    return this.topic.isUnreadable || this.#open?.sight.isBlind === true;
+  }
+
   /** True if the records are all that is known about the writes of the topic. The loop for spare work can be long in coming. */
   get isParked(): boolean {
     return !this.isOpen && (this.#need ?? 'spare') === 'spare' && this.refusal === undefined && !this.isClosed;
   }
 
+  /** False during a pause or an outage, in which the pair gets no loop. */
+  get isRunning(): boolean {
+    return this.sender.isRunning && !this.isPaused;
+  }
+
+  /** A pair that gets no loop is polled only until it has a lag. */
   get needsPoll(): boolean {
-    return this.isParked && this.sender.isRunning && !this.isPaused;
+    return this.isRunning ? this.isParked : this.lag === undefined;
   }
 
   /** The pause of a whole peer is not part of it. */
@@ -108,7 +123,8 @@ export class Pair<Data, Message extends MessageHashes> {
     if (this.refusal !== undefined) return 'waiting';
     if (this.blockages.length > 0) return 'blocked';
     if (!this.#hasStarted) return 'starting';
-    return this.lag === undefined ? 'caughtUp' : 'copying';
+    if (this.lag !== undefined) return 'copying';
+    return this.isUnreadable ? 'starting' : 'caughtUp';
   }
 
   get blockages(): readonly BatchBlockage[] {
@@ -162,7 +178,24 @@ export class Pair<Data, Message extends MessageHashes> {
     this.#open?.loop.poll();
   }
 
-  takeWrite(sinceMs: number = this.sender.context.clock.nowMs): Span {
+  /** Takes the result of a poll that has begun at `atMs`. */
+  takeNews(news: News, atMs: number): void {
+    if (news !== 'none') this.stir(news === 'copies' ? 'spare' : 'background');
+    if (this.lag !== undefined) return;
+    // A poll does not read the segments that wait.
+    const hasReadAll = this.records.every(({ state }) => state === 'copying' || state === 'drained');
+    if (news !== 'work' && hasReadAll) this.takeSeen(atMs);
+    else if (!this.isRunning) this.takeWrite();
+  }
+
+  takeSeen(atMs: number): void {
+    if (atMs <= this.seenAtMs || this.isClosed) return;
+    this.seenAtMs = atMs;
+    this.sender.tally.take(this);
+    this.sender.context.onSeen(this.topic.id.name);
+  }
+
+  takeWrite(sinceMs: number = this.sender.context.clock.elapsedMs): Span {
     const isFirst = this.lag === undefined;
     this.lag ??= new Lag();
     const span = this.lag.takeWrite(sinceMs);

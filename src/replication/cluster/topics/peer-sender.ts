@@ -4,12 +4,16 @@ import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT, ReadHabit } from '../../sen
 import { PeerLink } from '../link/index.js';
 import type { Peer } from '../options.js';
 import { Backlogs } from './backlogs.js';
-import type { Catalog } from './catalog.js';
+import type { Arrival, Catalog } from './catalog.js';
+import type { ChangePoller } from './change-poller.js';
 import { Checker } from './checker.js';
 import type { Context } from './context.js';
+import { FAR_BEHIND_MS } from './lag.js';
 import { Pair } from './pair.js';
 import { PairTally, type SenderStatus } from './pair-tally.js';
 import { PairTurns } from './pair-turns.js';
+import type { PeerCounts, PeerHistory } from './peer-history.js';
+import { PeerLag } from './peer-lag.js';
 import type { PeerSide } from './sides.js';
 import { TimedBudget } from './timed-budget.js';
 import type { Topic } from './topic.js';
@@ -21,10 +25,16 @@ const CHECK_EVERY_MS = 10_000;
 export type SenderControls = Pick<PeerSender<unknown, MessageHashes>, 'setPaused' | 'setTopicPaused'>;
 
 export interface GuardedPeer<Data> extends Peer<Data> {
-  /** The clock's time since which the peer has waited for this sender, for example because the store was down at the start. */
+  /** The elapsed time of the clock since which the peer has waited for this sender, for example because the store was down at the start. */
   readonly waitsSinceMs?: number;
   /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
   readonly confirmStart?: (topic: string, hasProgress: boolean) => Promise<void>;
+}
+
+interface Cluster<Data, Message extends MessageHashes> {
+  readonly catalog: Catalog<Data, Message>;
+  readonly poller: ChangePoller<Data, Message>;
+  peerCount(): number;
 }
 
 export class PeerSender<Data, Message extends MessageHashes> {
@@ -36,6 +46,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   readonly turns: PairTurns<Data, Message>;
   readonly checker: Checker<Data, Message>;
   readonly backlogs: Backlogs<Data, Message>;
+  readonly lag: PeerLag<Data, Message>;
   /** What its loops share. */
   readonly loopParts: PeerSide<Data, Message>['loopParts'];
   readonly #budget: TimedBudget | undefined;
@@ -47,11 +58,12 @@ export class PeerSender<Data, Message extends MessageHashes> {
     readonly context: Context<Data, Message>,
     readonly name: string,
     peer: GuardedPeer<Data>,
-    private readonly cluster: { readonly catalog: Catalog<Data, Message>; peerCount(): number },
+    private readonly cluster: Cluster<Data, Message>,
+    private readonly earlier: PeerHistory,
   ) {
     const { clock, settings, budget } = context;
     this.confirmStart = peer.confirmStart;
-    this.waitsSinceMs = peer.waitsSinceMs ?? clock.nowMs;
+    this.waitsSinceMs = peer.waitsSinceMs ?? clock.elapsedMs;
     this.link = new PeerLink({
       from: settings.cluster,
       to: name,
@@ -65,7 +77,13 @@ export class PeerSender<Data, Message extends MessageHashes> {
     });
     this.turns = new PairTurns(context, () => this.isRunning);
     this.checker = new Checker(this);
-    this.backlogs = new Backlogs(context, this.tally.lagging);
+    this.backlogs = new Backlogs(context, this.tally, () => cluster.catalog.hasBacklog);
+    this.lag = new PeerLag({
+      catalog: cluster.catalog,
+      poller: cluster.poller,
+      tally: this.tally,
+      backlogs: this.backlogs,
+    });
     this.#budget = budget && new TimedBudget(budget, clock);
     this.loopParts = {
       settings: {
@@ -78,17 +96,28 @@ export class PeerSender<Data, Message extends MessageHashes> {
       memory: new MemoryPool(() => settings.maxBytesInFlight / cluster.peerCount()),
       overtaking: new Overtaking(),
       readHabit: new ReadHabit(),
-      counts: { verbatim: { copies: 0, bytes: 0 }, part: { copies: 0, bytes: 0 } },
+      counts: { verbatim: { ...earlier.counts.verbatim }, part: { ...earlier.counts.rebatched } },
     };
   }
 
-  /** Otherwise, no loop is open, and nothing is read for this peer. */
+  /** Otherwise, no loop is open. */
   get isRunning(): boolean {
     return this.link.state === 'connected' && !this.link.isPaused && !this.context.clock.isOver;
   }
 
   get starts(): number {
     return this.#starts;
+  }
+
+  get counts(): PeerCounts {
+    const { verbatim, part } = this.loopParts.counts;
+    const { rateLimitedMs, throttledMs } = this.earlier.counts;
+    return {
+      verbatim: { ...verbatim },
+      rebatched: { ...part },
+      rateLimitedMs: rateLimitedMs + this.link.rateLimitedMs,
+      throttledMs: throttledMs + (this.#budget?.throttledMs ?? 0),
+    };
   }
 
   setPaused(isPaused: boolean): void {
@@ -107,8 +136,12 @@ export class PeerSender<Data, Message extends MessageHashes> {
     this.cluster.catalog.get(name)?.pairFor(this.name)?.takePause();
   }
 
-  add(topic: Topic<Data, Message>, isOld: boolean): void {
-    const pair = new Pair(topic, this, isOld);
+  /** A topic without an arrival was known before this sender. */
+  add(topic: Topic<Data, Message>, arrival?: Arrival): void {
+    const isOld = arrival?.isOld ?? true;
+    const seenAtMs =
+      arrival?.isOld === false ? arrival.seenAtMs(this.name) : Math.min(this.waitsSinceMs, this.earlier.seenAtMs);
+    const pair = new Pair(topic, this, isOld, seenAtMs);
     topic.pairs = topic.pairs.concat(pair);
     this.pairs.add(pair);
     pair.start();
@@ -130,25 +163,27 @@ export class PeerSender<Data, Message extends MessageHashes> {
 
   status(): SenderStatus {
     const { link, tally } = this;
-    const { unread } = this.cluster.catalog;
-    const { verbatim, part } = this.loopParts.counts;
+    const { catalog } = this.cluster;
+    const nowMs = this.context.clock.elapsedMs;
+    const knowsTopics = !catalog.isBlind && catalog.unread.size === 0 && nowMs - catalog.seenAtMs <= FAR_BEHIND_MS;
     return {
       peer: this.name,
       state: link.isPaused ? 'paused' : link.state,
       failure: link.failure,
-      lagMs: unread.hasOld ? undefined : this.backlogs.highestLagMs,
-      topics: tally.counts(unread.count, link.isPaused),
+      ...this.lag.status(nowMs),
+      backlog: knowsTopics ? this.backlogs.sum(nowMs) : undefined,
+      topics: tally.counts(catalog.unread.size, link.isPaused),
       ...tally.details(),
-      verbatim: { ...verbatim },
-      rebatched: { ...part },
-      rateLimitedMs: link.rateLimitedMs,
-      throttledMs: this.#budget?.throttledMs ?? 0,
+      ...this.counts,
     };
   }
 
-  close(): void {
+  /** Returns what the next sender for this peer begins with. */
+  close(): PeerHistory {
+    const history = { counts: this.counts, seenAtMs: this.lag.leastSeen.atMs };
     for (const pair of this.pairs) pair.close();
     this.link.close();
+    return history;
   }
 
   #followLink(): void {

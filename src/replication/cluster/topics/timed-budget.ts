@@ -8,22 +8,22 @@ export class TimedBudget implements RebatchBudget {
 
   constructor(
     private readonly budget: RebatchBudget,
-    private readonly clock: { readonly nowMs: number },
+    private readonly clock: { readonly elapsedMs: number },
   ) {}
 
   get throttledMs(): number {
-    return this.#endedMs + (this.#waiting.size > 0 ? this.clock.nowMs - this.#sinceMs : 0);
+    return this.#endedMs + (this.#waiting.size > 0 ? this.clock.elapsedMs - this.#sinceMs : 0);
   }
 
   acquire(key: unknown, cost: RebatchCost, onGranted: GrantListener): void {
-    if (this.#waiting.size === 0) this.#sinceMs = this.clock.nowMs;
+    if (this.#waiting.size === 0) this.#sinceMs = this.clock.elapsedMs;
     this.#waiting.add(key);
     this.budget.acquire(key, cost, onGranted);
   }
 
   /** A loop releases its request as soon as it is granted. */
   release(key: unknown): void {
-    if (this.#waiting.delete(key) && this.#waiting.size === 0) this.#endedMs += this.clock.nowMs - this.#sinceMs;
+    if (this.#waiting.delete(key) && this.#waiting.size === 0) this.#endedMs += this.clock.elapsedMs - this.#sinceMs;
     this.budget.release(key);
   }
 }
