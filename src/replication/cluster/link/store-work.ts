@@ -7,6 +7,7 @@ import {
   firstOfRuns,
   type RunRequest,
   restOfRuns,
+  textOf,
 } from '../../send-queue/internal.js';
 import type { TopicId } from '../store.js';
 import {
@@ -55,11 +56,11 @@ export class StoreWork<Data> implements Work<Data> {
   constructor(
     readonly flow: Flow,
     { name, generation }: TopicId,
-    { producer, runs, isEarly }: RunRequest<Data>,
+    { producer, runs, isEarly, deletedUpTo }: RunRequest<Data>,
     private readonly events: StoreEvents,
   ) {
     this.number = flow.jobCount++;
-    this.#job = { kind: 'store', topic: name, generation, request: { producer } };
+    this.#job = { kind: 'store', topic: name, generation, request: { producer }, deletedUpTo: textOf(deletedUpTo) };
     this.#isEarly = isEarly === true;
     this.#runs = runs;
     this.bytes = this.slice(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY).bytes;

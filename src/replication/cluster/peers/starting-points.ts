@@ -2,12 +2,13 @@
  * The work of a join at the latest message, or of a second join. A topic whose start is fixed at the latest message has the record `start/<peer>` with the id of that join, which is stored
  * in one transaction with the progress of all its segments.
  */
+
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import { checkVersion } from '../../../modules/errors.js';
 import type { Segment } from '../../../modules/layout/index.js';
-import { inTransaction, layoutOf, progressKey, readFacts, readRecord } from '../records.js';
+import { inTransaction, layoutOf, readFacts, readRecord } from '../records.js';
 import type { TopicFacts, TopicReads, TopicWrites } from '../store.js';
-import { hasProgress, loadProgress, storeStart } from '../topics/index.js';
+import { forgetProgress, hasProgress, loadProgress, storeStart } from '../topics/index.js';
 import { lastPositionOf } from './bounds.js';
 import type { PeersContext } from './context.js';
 import type { Join } from './state.js';
@@ -123,7 +124,7 @@ export class StartingPoints<Data> {
    * progress would overtake its parent. The peer's windows drop what it already has.
    */
   async #forgetStart(topic: TopicWrites<Data>, facts: TopicFacts): Promise<void> {
-    for (const { segmentId } of segmentsOf(facts)) await topic.remove(progressKey(segmentId, this.peer));
+    for (const segment of segmentsOf(facts)) await forgetProgress(topic, this.#pairOf(facts), segment);
     await topic.remove(this.#key);
   }
 

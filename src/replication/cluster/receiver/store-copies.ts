@@ -1,4 +1,6 @@
 /** Stores the copies of one job in one transaction. */
+
+import { parseSourcePosition } from '../../../modules/entry/index.js';
 import { refuseArgument } from '../../../modules/errors.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
 import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
@@ -7,6 +9,7 @@ import { type Refusal, type Stored, type StoreJob, shortened } from '../wire/ind
 import { admitRuns, checkedRuns, type LoadedRun, type RunsAdmission } from './admit-runs.js';
 import { refusalOf } from './generations.js';
 import { checkMarked } from './marked-copies.js';
+import { removeOldLives } from './old-lives.js';
 
 export async function storeCopies<Data>(
   store: ClusterStore<Data>,
@@ -17,6 +20,7 @@ export async function storeCopies<Data>(
 ): Promise<Stored | Refusal> {
   const checked = checkedRuns(job, batches);
   const { producer } = job.request;
+  const deletedUpTo = job.deletedUpTo === undefined ? undefined : parseSourcePosition(job.deletedUpTo);
   const newRunsOf = ({ answers }: RunsAdmission) => checked.runs.filter(({ index }) => answers[index] === 'stored');
 
   return inTransaction(store, job.topic, async (topic): Promise<Stored | Refusal> => {
@@ -38,6 +42,7 @@ export async function storeCopies<Data>(
       const isFirstCopy = windows.get(windowKey(segmentId, producer)) === undefined;
       const append = () => topic.append(segmentId, ofSegment, origin);
       await (isFirstCopy ? checkMarked(topic, segmentId, now(), append) : append());
+      if (isFirstCopy && deletedUpTo !== undefined) await removeOldLives(topic, segmentId, producer, deletedUpTo);
     }
     for (const [segmentId, window] of admission.windows) {
       await topic.put(windowKey(segmentId, producer), JSON.stringify(window));

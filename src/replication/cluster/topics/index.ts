@@ -2,5 +2,12 @@
 export type { TopicHooks } from './context.js';
 export type { SenderStatus } from './pair-tally.js';
 export type { GuardedPeer, SenderControls } from './peer-sender.js';
-export { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from './stored-progress.js';
+export {
+  forgetProgress,
+  hasProgress,
+  hasSegment,
+  loadProgress,
+  type ProgressOwner,
+  storeStart,
+} from './stored-progress.js';
 export { Topics, type TopicsStatus } from './topics.js';

@@ -1,7 +1,9 @@
 /** Compares the records of pairs without a loop with their topic. */
+
 import { formatSourcePosition, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Layout, MessageHashes } from '../../send-queue/index.js';
 import type { SegmentRecord } from '../../send-queue/internal.js';
+import { seenUpTo } from '../../send-queue/internal.js';
 import { layoutOf, ONE_BATCH } from '../records.js';
 import type { Context } from './context.js';
 import { readNext } from './looks.js';
@@ -42,8 +44,9 @@ export async function findNews<Data, Message extends MessageHashes>(
     let result: News = 'none';
     for (const { state, segment, progress } of records) {
       if (state !== 'copying') continue;
-      const key = `${segment.segmentId} ${progress.cursor && formatSourcePosition(progress.cursor)}`;
-      const news = seen.get(key) ?? (await lookAfter(segment.segmentId, progress.cursor));
+      const after = seenUpTo(progress);
+      const key = `${segment.segmentId} ${after && formatSourcePosition(after)}`;
+      const news = seen.get(key) ?? (await lookAfter(segment.segmentId, after));
       seen.set(key, news);
       if (news === 'work') return news;
       if (news === 'copies') result = news;

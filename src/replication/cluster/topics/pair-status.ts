@@ -17,7 +17,8 @@ export function statusOf<Data, Message extends MessageHashes>(
   return {
     peer: name,
     state: link.isPaused ? 'paused' : pair.state,
-    reason: pair.refusal ?? pair.blockages[0]?.reason ?? link.failure ?? pair.failure ?? pollFailure,
+    reason:
+      pair.refusal ?? pair.blockages[0]?.reason ?? pair.drops[0]?.reason ?? link.failure ?? pair.failure ?? pollFailure,
     lagMs: backlogs.lagMsOf(pair),
     backlog: backlogs.backlogOf(pair),
     segments: live.length > 0 ? live : pair.records.map(segmentStatusOf).sort((a, b) => a.segmentId - b.segmentId),

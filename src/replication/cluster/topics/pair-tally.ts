@@ -86,8 +86,8 @@ export class PairTally<Data, Message extends MessageHashes> {
 
   #blocked(): BlockedBatch[] {
     const batches: BlockedBatch[] = [];
-    for (const { sender, topic, blockages } of this.#byState.blocked) {
-      for (const { segmentId, position, reason } of blockages) {
+    for (const { sender, topic, blockages, drops } of this.#byState.blocked) {
+      for (const { segmentId, position, reason } of [...blockages, ...drops]) {
         if (batches.length === MAX_BLOCKED) return batches;
         batches.push({
           peer: sender.name,

@@ -1,4 +1,5 @@
 /** One topic for one peer. It has a loop only while there is work, and otherwise the records of its last loop. */
+
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes, Segment } from '../../send-queue/index.js';
 import {
@@ -11,6 +12,7 @@ import {
 import type { ReportFacts } from '../clock.js';
 import type { TopicPeerStatus } from '../peer-status.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
+import { type Drop, dropOf } from './drops.js';
 import { Lag, type Span } from './lag.js';
 import { OpenLoop } from './open-loop.js';
 import { type PeerSide, type TopicSide, URGENCIES, type Urgency } from './sides.js';
@@ -106,13 +108,19 @@ export class Pair<Data, Message extends MessageHashes> {
   get state(): TopicPeerStatus['state'] {
     if (this.isPaused) return 'paused';
     if (this.refusal !== undefined) return 'waiting';
-    if (this.blockages.length > 0) return 'blocked';
+    if (this.blockages.length > 0 || this.drops.length > 0) return 'blocked';
     if (!this.#hasStarted) return 'starting';
     return this.lag === undefined ? 'caughtUp' : 'copying';
   }
 
   get blockages(): readonly BatchBlockage[] {
     return this.#open?.loop.blockages ?? this.records.flatMap(({ troubles }) => troubles?.blockage ?? []);
+  }
+
+  get drops(): Drop[] {
+    const loop = this.#open?.loop;
+    if (loop?.hasDrops === false) return [];
+    return (loop?.records() ?? this.records).flatMap((record) => dropOf(record) ?? []);
   }
 
   recordOf(segmentId: number): SegmentRecord | undefined {

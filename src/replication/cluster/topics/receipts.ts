@@ -30,6 +30,16 @@ export function nextReceipt<Data, Message extends MessageHashes>(
   return errand.find(pair, () => (span.isConfirmed || pair.isClosed ? receiptOf(pair) : undefined));
 }
 
+/** Resolves when the loop has examined the signs of a restore that it has now. The cursor passes a dropped batch before that. */
+export function untilSearched<Data, Message extends MessageHashes>(
+  errand: Errand,
+  pair: Pair<Data, Message>,
+  segmentId?: number,
+): Promise<void> {
+  const hasEnded = pair.open?.loop.markSearches(segmentId);
+  return errand.watch(pair, () => hasEnded?.() ?? true);
+}
+
 /** Resolves when one round of checks has found the copies of all receipts. Lost copies are sent again first. */
 export async function untilAllKept<Data, Message extends MessageHashes>(
   errand: Errand,

@@ -1,7 +1,9 @@
 /** The progress of a segment for a peer, as a record of its topic. */
+
 import { producerKey, type SourcePosition } from '../../../modules/dedup-keys/index.js';
 import type { Segment, StoredProgress } from '../../send-queue/index.js';
 import {
+  copiedLivesIn,
   formatProgress,
   isSkipped,
   NO_PROGRESS,
@@ -75,6 +77,18 @@ export async function storeStart<Data>(
   last: SourcePosition | undefined,
 ): Promise<void> {
   await update(topic, owner, segment, (stored) => startingAfter(stored, segment.range, last));
+}
+
+/** Lets the peer begin at the earliest batch that it can still get in order. */
+export async function forgetProgress<Data>(
+  topic: TopicWrites<Data>,
+  owner: ProgressOwner,
+  segment: Segment,
+): Promise<void> {
+  const progress = await loadProgress(topic, owner, segment);
+  const kept = progress && copiedLivesIn(progress);
+  if (kept === undefined) await topic.remove(progressKey(segment.segmentId, owner.peer));
+  else await update(topic, owner, segment, () => kept);
 }
 
 /** Returns false if the batch was skipped before, or if its segment is gone. */

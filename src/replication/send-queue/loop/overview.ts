@@ -49,7 +49,9 @@ class Candidates<Data, Message extends MessageHashes> {
 }
 
 export class Overview<Data, Message extends MessageHashes> {
-  readonly #candidates: Readonly<Record<'behind' | 'starting' | 'ripe' | 'blocked', Candidates<Data, Message>>>;
+  readonly #candidates: Readonly<
+    Record<'behind' | 'starting' | 'ripe' | 'blocked' | 'dropping', Candidates<Data, Message>>
+  >;
   readonly #all: readonly Candidates<Data, Message>[];
   readonly #busy = new ResumingSearch();
   readonly #failing = new ResumingSearch();
@@ -63,6 +65,7 @@ export class Overview<Data, Message extends MessageHashes> {
       starting: new Candidates(tree, ({ state }) => state.type === 'loading' || state.type === 'opening'),
       ripe: new Candidates(tree, (sender) => sender.isOpen && sender.release.hasRipeMark(clock.nowMs)),
       blocked: new Candidates(tree, (sender) => sender.blockage !== undefined),
+      dropping: new Candidates(tree, (sender) => sender.drops !== undefined),
     };
     this.#all = Object.values(this.#candidates);
   }
@@ -82,6 +85,10 @@ export class Overview<Data, Message extends MessageHashes> {
   get blockages(): BatchBlockage[] {
     const blocked = this.#candidates.blocked.find(Number.POSITIVE_INFINITY);
     return blocked.flatMap((sender) => sender.blockage ?? []).sort((a, b) => a.segmentId - b.segmentId);
+  }
+
+  get hasDrops(): boolean {
+    return this.#candidates.dropping.hasAny;
   }
 
   /** The answer `true` visits all segments, because the loop is closed after it. */

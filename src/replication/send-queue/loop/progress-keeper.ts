@@ -1,18 +1,11 @@
 /** Holds the progress of one segment, and stores it in the background. */
+
 import { formatSourcePosition, later } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { Changes } from '../../../modules/tasks/index.js';
 import type { LoopRun } from './loop-run.js';
-import {
-  formatProgress,
-  hasFallen,
-  hasNoBatch,
-  hasSameInheritance,
-  lastSeenIn,
-  NO_PROGRESS,
-  type Progress,
-  parseProgress,
-} from './progress.js';
+import { hasFallen, hasNoBatch, hasSameInheritance, lastSeenIn, NO_PROGRESS, type Progress } from './progress.js';
+import { formatProgress, parseProgress } from './progress-format.js';
 import { isAhead, withStored } from './progress-merge.js';
 import type { LoopParts } from './shared.js';
 
@@ -31,7 +24,7 @@ export class ProgressKeeper<Data> {
 
   constructor(
     readonly run: LoopRun,
-    private readonly loop: Pick<LoopParts<Data, unknown>, 'source' | 'owner'>,
+    private readonly loop: Pick<LoopParts<Data, unknown>, 'source' | 'owner' | 'storeLife'>,
     private readonly owner: { readonly producer: string; readonly segment: Segment },
     private readonly beforeSave: BeforeSave,
   ) {}
@@ -127,7 +120,9 @@ export class ProgressKeeper<Data> {
 
   async #read(): Promise<Progress> {
     const { producer, segment } = this.owner;
-    return parseProgress(producer, await this.loop.source.loadProgress(segment));
+    const stored = parseProgress(producer, await this.loop.source.loadProgress(segment));
+    // The first batch of a new segment is nearly always of the present life, and a change of life costs two round trips.
+    return stored === NO_PROGRESS ? { ...stored, life: this.loop.storeLife } : stored;
   }
 
   /** `saved` must be from before the read. */

@@ -1,5 +1,7 @@
 /** Joins the progress of this loop with the stored progress, which a second loop for the same destination can have written. */
+
 import { isAfter } from '../../../modules/entry/index.js';
+import { withDropsOf } from './drops.js';
 import { keysWithout, within } from './evidence.js';
 import { withExclusions } from './exclusions.js';
 import { type Checkpoint, type Progress, withBequest } from './progress.js';
@@ -12,7 +14,7 @@ export function withStored(own: Progress, stored: Progress): Progress {
 
   if (isAfter(stored.undoneUpTo, own.undoneUpTo)) merged = { ...merged, undoneUpTo: stored.undoneUpTo };
 
-  return withExclusions(withInheritanceOf(merged, stored), stored);
+  return withDropsOf(withExclusions(withInheritanceOf(merged, stored), stored), stored);
 }
 
 /** Adds the keys that only `other` has taken over from the ancestors, with their proofs. Returns `own` if no key is new. */

@@ -27,6 +27,8 @@ export interface RunRequest<Data> {
   readonly runs: readonly CopyRun<Data>[];
   /** True if an earlier request for this source segment has no response yet. */
   readonly isEarly?: boolean;
+  /** With the first copy of a life: the source has deleted the batches up to here, so their lives will not be sent again. */
+  readonly deletedUpTo?: SourcePosition | undefined;
 }
 
 /** The request of `replicateTopic` has an offer for each copy. */

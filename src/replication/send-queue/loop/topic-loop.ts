@@ -1,8 +1,10 @@
 /** The loop for one topic and destination. It has no regular timer: its user calls `poll`, `check` and `tick`. */
+
 import { parseSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import type { MessageHashes } from '../../../modules/re-batcher/index.js';
 import type { BatchBlockage } from './blockade.js';
+import { dropsIn, openHoleIn } from './drops.js';
 import { IdleCheck } from './idle-check.js';
 import { LayoutReads } from './layout-changes.js';
 import type { SegmentRecord } from './segment-record.js';
@@ -72,6 +74,11 @@ export class TopicLoop<Data, Message extends MessageHashes> {
     return this.#tree.overview.blockages;
   }
 
+  get hasDrops(): boolean {
+    if (this.#senders.length === 0) return this.records().some(({ progress }) => dropsIn(progress) !== undefined);
+    return this.#tree.overview.hasDrops;
+  }
+
   /** The text of a report, while anything fails but a blocked batch. */
   get failure(): string | undefined {
     return this.#sharedFailure ?? this.#tree.overview.failure;
@@ -110,11 +117,21 @@ export class TopicLoop<Data, Message extends MessageHashes> {
     // A write to an unknown or a sealed segment can show that the layout has changed, because a failover can undo a seal.
     if (sender?.state.type !== 'copying' || sender.source.segment.state === 'sealed')
       this.#awaitedLayout = this.#shared.layout.refresh();
-    for (const { state } of sender === undefined ? this.#tree.senders : [sender]) {
-      if (state.type === 'copying') state.copier.reader.wake();
+    for (const { state, source } of sender === undefined ? this.#tree.senders : [sender]) {
+      if (state.type !== 'copying') continue;
+      state.copier.reader.wake();
+      // The reader looks only after its cursor.
+      if (openHoleIn(source.progress.current) !== undefined) source.watch.check();
     }
     if (sender === undefined) this.#tree.overview.takeAll();
     else this.#tree.overview.take(sender.source.segment.segmentId);
+  }
+
+  /** Returns a function that says whether the loop has examined all present signs of a restore of the source, in one segment or in all. */
+  markSearches(segmentId?: number): () => boolean {
+    const senders = segmentId === undefined ? this.#senders : [this.#tree.get(segmentId) ?? []].flat();
+    const marks = senders.map((sender) => sender.markSearches());
+    return () => this.#shared.run.isOver || marks.every((hasEnded) => hasEnded());
   }
 
   /** Call it before the response to that request arrives. */

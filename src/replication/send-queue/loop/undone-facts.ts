@@ -1,5 +1,7 @@
 /** A failover of the source takes back stored progress. Some facts in it still hold, and a process that knows them stores them again. */
+
 import { isAfter } from '../../../modules/entry/index.js';
+import { withDropsOf } from './drops.js';
 import { withSkipsOf } from './exclusions.js';
 import { lastSeenIn, type PositionSpan, type Progress } from './progress.js';
 import { withInheritanceOf, withLasting } from './progress-merge.js';
@@ -11,7 +13,7 @@ import type { SegmentRecord } from './segment-record.js';
  */
 export function withLastLoop(loaded: Progress, { progress }: SegmentRecord): Progress {
   const released = progress.heals < loaded.heals ? loaded : withLasting(loaded, progress.lasting);
-  return withSkipsOf(withInheritanceOf(released, progress), progress);
+  return withDropsOf(withSkipsOf(withInheritanceOf(released, progress), progress), progress);
 }
 
 /**

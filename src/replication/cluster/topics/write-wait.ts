@@ -1,0 +1,152 @@
+/** Waits until the peers have one write. */
+import { formatSourcePosition, isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
+import type { MessageHashes } from '../../send-queue/index.js';
+import { copyToExplain, mayBeDropped, reasonNotCopied, type SegmentRecord } from '../../send-queue/internal.js';
+import { layoutOf } from '../records.js';
+import type { WaitOptions } from '../replication.js';
+import type { TopicId } from '../store.js';
+import type { Catalog } from './catalog.js';
+import type { Context } from './context.js';
+import { departureOf, UNLISTED } from './departure.js';
+import type { Errand } from './errand.js';
+import type { Span } from './lag.js';
+import { hasBatch } from './looks.js';
+import type { Pair } from './pair.js';
+import { findLost, type Receipt, receiptOf, untilSearched } from './receipts.js';
+import type { Topic } from './topic.js';
+
+const GONE = 'the store does not have it';
+const NO_SEGMENT = 'the layout does not have its segment';
+const FREED =
+  'the peer has a later batch that this store lacks, after a restore or from a second store with this name, and can have dropped it as a duplicate';
+
+export interface CheckedWrite {
+  readonly topic: TopicId;
+  readonly segmentId: number;
+  readonly position: SourcePosition;
+  readonly life: string | undefined;
+}
+
+export class WriteWait<Data, Message extends MessageHashes> {
+  constructor(
+    private readonly context: Context<Data, Message>,
+    private readonly catalog: Catalog<Data, Message>,
+    private readonly errand: Errand,
+    private readonly write: CheckedWrite,
+  ) {}
+
+  /** It also resolves if a peer has left, so its caller must compare the peers afterwards. */
+  async run(options: WaitOptions): Promise<void> {
+    const { errand } = this;
+    const topic = await this.#findTopic();
+    if (topic.isGone) return this.#refuseGone();
+    const goals = topic.pairsFor(options.peer).map((pair) => ({ pair, span: this.#spanFor(pair) }));
+    const records: SegmentRecord[] = [];
+    const receipts: Receipt<Data, Message>[] = [];
+    for (const { pair, span } of goals) {
+      await this.#untilPassed(pair, span);
+      if (topic.isGone) return this.#refuseGone();
+      if (pair.isClosed) return;
+      const record = this.#confirmingRecordOf(pair);
+      records.push(record);
+      // A loop takes a drained segment from its stored progress, so that confirmation too can be from before the call.
+      if (span === undefined || record.state === 'drained') receipts.push(receiptOf(pair));
+    }
+    // These reads come before the checks, which can outlast the retention.
+    const reason = await this.#findDoubt(records);
+    if (reason !== undefined) {
+      // The reads can be the first sign of a new life, which a new loop must compare.
+      await errand.insist('facts', () => this.catalog.refresh(topic.id.name), { topic: topic.id.name });
+      if (topic.isGone || records.some(({ storeLife }) => storeLife !== topic.life)) return this.run(options);
+      throw this.#error(reason);
+    }
+    for (const receipt of receipts) {
+      const lost = await findLost(errand, [receipt]);
+      if (lost.length > 0 || topic.isGone) return this.run(options);
+    }
+  }
+
+  /** Wakes the pair unless it has passed the write. The span is confirmed without the write only if the store lacks that write. */
+  #spanFor(pair: Pair<Data, Message>): Span | undefined {
+    return this.#hasPassed(pair) ? undefined : pair.wake(this.write.segmentId);
+  }
+
+  #hasPassed(pair: Pair<Data, Message>): boolean {
+    return !isAfter(this.write.position, pair.trustedRecordOf(this.write.segmentId)?.confirmed);
+  }
+
+  async #untilPassed(pair: Pair<Data, Message>, span: Span | undefined): Promise<void> {
+    const hasFoundNothing = () => span?.isConfirmed === true && pair.lag === undefined && pair.doubt === undefined;
+    const hasEnded = () => pair.isClosed || this.#hasPassed(pair) || hasFoundNothing();
+    // During the searches, a healing can move the cursor back.
+    do {
+      await this.errand.watch(pair, hasEnded);
+      await untilSearched(this.errand, pair, this.write.segmentId);
+    } while (!hasEnded());
+  }
+
+  /** Throws if the record shows that the peer lacks the write, or can lack it. */
+  #confirmingRecordOf(pair: Pair<Data, Message>): SegmentRecord {
+    const { segmentId, position } = this.write;
+    const record = pair.recordOf(segmentId);
+    if (record === undefined) throw this.#error(NO_SEGMENT);
+    const reason = reasonNotCopied(record.progress, position);
+    if (reason !== undefined) throw this.#error(`for ${show(pair.sender.name)}, ${reason}`);
+    if (isAfter(position, record.progress.cursor)) throw this.#error(GONE);
+    if (mayBeDropped(record, position) && !this.#isLastCopyIn(record)) throw this.#error(FREED);
+    return record;
+  }
+
+  /**
+   * The cursor also passes a batch that a failover has removed, or whose loss was not stored. Later, both look like a batch that was deleted
+   * after its copy. And after a restore that no loop has noticed, the cursor is beyond new batches.
+   */
+  async #findDoubt(records: readonly SegmentRecord[]): Promise<string | undefined> {
+    const { position, life } = this.write;
+    const unproven = records.filter((record) => !this.#isLastCopyIn(record));
+    if (unproven.length > 0 && !(await this.#hasBatch(position, life))) return GONE;
+    for (const record of unproven) {
+      const lastCopy = copyToExplain(record);
+      if (lastCopy !== undefined && !(await this.#hasBatch(lastCopy))) return FREED;
+    }
+    return undefined;
+  }
+
+  #isLastCopyIn({ progress }: SegmentRecord): boolean {
+    const { position, life = progress.life } = this.write;
+    return life === progress.life && progress.evidence.some(({ upTo }) => isSameEntry(upTo, position));
+  }
+
+  #hasBatch(position: SourcePosition, life?: string): Promise<boolean> {
+    const { topic, segmentId } = this.write;
+    const read = () => hasBatch(this.context.store.topic(topic.name), segmentId, position, life);
+    return this.errand.insist('read', read, { topic: topic.name });
+  }
+
+  async #findTopic(): Promise<Topic<Data, Message>> {
+    const { catalog, errand, write } = this;
+    const { name, generation } = write.topic;
+    const known = catalog.get(name);
+    const hasSegment = ({ id, layout }: Topic<Data, Message>) =>
+      layoutOf({ ...id, layout }).segments.has(write.segmentId);
+    // The write can be the first sign of a new life, in which the confirmed positions mean nothing.
+    if (known?.id.generation === generation && known.life === write.life && hasSegment(known)) return known;
+    if (!catalog.names.has(name)) await errand.follow(catalog.listNow());
+    const topic = await errand.insist('facts', () => catalog.refresh(name), { topic: name });
+    if (topic?.id.generation !== generation) return this.#refuseGone();
+    if (!hasSegment(topic)) throw this.#error(NO_SEGMENT);
+    return topic;
+  }
+
+  async #refuseGone(): Promise<never> {
+    const departure = await departureOf(this.errand, this.context.store, this.write.topic);
+    throw this.#error(departure === 'unlisted' ? UNLISTED : 'its topic has been deleted');
+  }
+
+  #error(reason: string): IsthmusError {
+    const { topic, segmentId, position } = this.write;
+    const batch = `the batch ${formatSourcePosition(position)} in segment ${segmentId} of the topic ${show(topic.name)}`;
+    return new IsthmusError('invalidOperation', `${batch} is not known to be copied: ${reason}`);
+  }
+}
