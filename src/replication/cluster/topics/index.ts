@@ -4,5 +4,12 @@ export { FAR_BEHIND_MS } from './lag.js';
 export type { SenderStatus } from './pair-tally.js';
 export type { PeerCounts } from './peer-history.js';
 export type { GuardedPeer, SenderControls } from './peer-sender.js';
-export { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from './stored-progress.js';
+export {
+  forgetProgress,
+  hasProgress,
+  hasSegment,
+  loadProgress,
+  type ProgressOwner,
+  storeStart,
+} from './stored-progress.js';
 export { Topics, type TopicsStatus } from './topics.js';

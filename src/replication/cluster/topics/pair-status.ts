@@ -14,12 +14,13 @@ export function summaryOf<Data, Message extends MessageHashes>(
   pollFailure: string | undefined,
   nowMs: number,
 ): Omit<TopicPeerStatus, 'segments'> {
+  const obstacle = pair.refusal ?? pair.blockages[0]?.reason ?? pair.drops[0]?.reason;
   const unseenMs = pair.lag === undefined ? nowMs - pair.seenAtMs : 0;
   const unseen = unseenMs > FAR_BEHIND_MS ? `the last look was ${Math.floor(unseenMs / 1000)} s ago` : undefined;
   return {
     peer: name,
     state: link.isPaused ? 'paused' : pair.state,
-    reason: pair.refusal ?? pair.blockages[0]?.reason ?? link.failure ?? pair.failure ?? pollFailure ?? unseen,
+    reason: obstacle ?? link.failure ?? pair.failure ?? pollFailure ?? unseen,
     lagMs: lag.ofPair(pair, nowMs),
     backlog: backlogs.backlogOf(pair, nowMs),
   };

@@ -1,4 +1,5 @@
 /** One topic for one peer. It has a loop only while there is work, and otherwise the records of its last loop. */
+
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes, Segment } from '../../send-queue/index.js';
 import {
@@ -11,6 +12,7 @@ import {
 import type { ReportFacts } from '../clock.js';
 import type { TopicPeerStatus } from '../peer-status.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
+import { type Drop, dropOf } from './drops.js';
 import { Lag, type Span } from './lag.js';
 import type { News } from './news.js';
 import { OpenLoop } from './open-loop.js';
@@ -121,7 +123,7 @@ export class Pair<Data, Message extends MessageHashes> {
   get state(): TopicPeerStatus['state'] {
     if (this.isPaused) return 'paused';
     if (this.refusal !== undefined) return 'waiting';
-    if (this.blockages.length > 0) return 'blocked';
+    if (this.blockages.length > 0 || this.drops.length > 0) return 'blocked';
     if (!this.#hasStarted) return 'starting';
     if (this.lag !== undefined) return 'copying';
     return this.isUnreadable ? 'starting' : 'caughtUp';
@@ -129,6 +131,12 @@ export class Pair<Data, Message extends MessageHashes> {
 
   get blockages(): readonly BatchBlockage[] {
     return this.#open?.loop.blockages ?? this.records.flatMap(({ troubles }) => troubles?.blockage ?? []);
+  }
+
+  get drops(): Drop[] {
+    const loop = this.#open?.loop;
+    if (loop?.hasDrops === false) return [];
+    return (loop?.records() ?? this.records).flatMap((record) => dropOf(record) ?? []);
   }
 
   recordOf(segmentId: number): SegmentRecord | undefined {
