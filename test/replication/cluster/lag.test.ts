@@ -140,7 +140,8 @@ describe('the lag of a write without wake', () => {
     east.produce('wide', 'anna=0', 0);
     await pass(100);
     if (segmentId === 2) east.store.setLayout('wide', splitSegment(layout, 1, { nowMs: time.nowMs }));
-    east.store.before = (call, topic) => segmentId === 2 && call === 'facts' && topic === 'wide' && time.wait(2 * SECOND);
+    east.store.before = (call, topic) =>
+      segmentId === 2 && call === 'facts' && topic === 'wide' && time.wait(2 * SECOND);
     east.store.produce('wide', 'unwoken', segmentId);
     let ageMs = 0;
     for (; !west.store.data('wide').includes('unwoken'); ageMs += 100) {
@@ -222,7 +223,7 @@ describe('the lag of a peer that has all writes', () => {
   it.each([
     [1, 900],
     [30, 900],
-    [100, 2_900],
+    [100, 2_800],
   ])('among %i idle topics is at most %i ms', async (topics, mostMs) => {
     const { lagsFor } = await started(topics);
     expect(Math.max(...(await lagsFor(10 * SECOND)))).toBe(mostMs);

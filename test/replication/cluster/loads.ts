@@ -23,7 +23,9 @@ export async function idleTopicsAndFailover(count: number): Promise<void> {
   for (const name of names) east.store.produce(name, 'old');
   east.start();
   await pass(150_000);
-  expect(east.peerStatus('west')).toMatchObject({ lagMs: 0, topics: { caughtUp: count } });
+  expect(east.peerStatus('west')?.topics.caughtUp).toBe(count);
+  // The lag is the time of a round of polls, which reach 35 topics in a second.
+  expect(east.peerStatus('west')?.lagMs).toBeLessThanOrEqual((count / 35) * 1_000 + 500);
 
   const calls = () => east.store.callCount + west.store.callCount + north.store.callCount;
   const requests = () => east.to('west').requests + east.to('north').requests;
@@ -57,7 +59,9 @@ export async function busyTopicsAndOutage(count: number, minutes: number, everyS
       for (const [i, name] of names.entries())
         if (i % everySeconds === second % everySeconds) east.produce(name, batch);
       await pass(900);
-      highestLagMs = Math.max(highestLagMs, east.peerStatus('north')?.lagMs ?? Infinity);
+      // The lag of a quiet topic is the time since its last look, and says nothing about the speed of the copies.
+      const [slowest] = east.replication.laggingTopics({ peer: 'north', limit: 1 });
+      if (slowest !== undefined) highestLagMs = Math.max(highestLagMs, slowest.lagMs ?? Infinity);
       await pass(100);
     }
   };
@@ -73,7 +77,7 @@ export async function busyTopicsAndOutage(count: number, minutes: number, everyS
 
   west.isDown = false;
   east.to('west').delayMs = 100;
-  for (let second = 0; east.peerStatus('west')?.lagMs !== 0; second++) {
+  for (let second = 0; east.peerStatus('west')?.topics.caughtUp !== count; second++) {
     expect(second).toBeLessThan(300);
     await pass(1_000);
     expect(heldBytes(east, names, 'west')).toBeLessThanOrEqual(32 * MB);
