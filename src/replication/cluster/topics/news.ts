@@ -8,13 +8,11 @@ import { layoutOf, ONE_BATCH } from '../records.js';
 import type { Context } from './context.js';
 import { readNext } from './looks.js';
 import type { Pair } from './pair.js';
+import type { News } from './sides.js';
 import type { Topic } from './topic.js';
 
 /** The reads of one look at a segment. It leaves a longer row of copies to a loop. */
 const LOOKS = [ONE_BATCH, ONE_BATCH, { maxBatches: 32, maxBytes: 256 * 1024 }, ONE_BATCH];
-
-/** What follows the cursors of a pair: nothing, only copies from other clusters, or something that can need a copy. */
-export type News = 'none' | 'copies' | 'work';
 
 /** Call it after a read of the facts. Pairs with the same cursor share their reads. */
 export async function findNews<Data, Message extends MessageHashes>(

@@ -14,9 +14,8 @@ import type { TopicPeerStatus } from '../peer-status.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
 import { type Drop, dropOf } from './drops.js';
 import { Lag, type Span } from './lag.js';
-import type { News } from './news.js';
 import { OpenLoop } from './open-loop.js';
-import { type PeerSide, type TopicSide, URGENCIES, type Urgency } from './sides.js';
+import { type News, type PeerSide, type TopicSide, URGENCIES, type Urgency } from './sides.js';
 import type { ProgressOwner } from './stored-progress.js';
 
 const NO_RECORDS: readonly SegmentRecord[] = [];
