@@ -24,7 +24,11 @@ describe('a store whose positions return after a failover', () => {
     ]);
     expect(east.replication.status()).toMatchObject({
       health: 'unhealthy',
-      problems: [expect.stringContaining('sourceRestored'), expect.stringContaining('reusedPositions')],
+      problems: [
+        expect.stringContaining('sourceRestored'),
+        expect.stringContaining('reusedPositions'),
+        expect.stringContaining('lacks some or all batches after 1:0 up to 1:2'),
+      ],
       peers: [{ losses: 1 }],
     });
   });

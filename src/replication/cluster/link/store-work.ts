@@ -33,6 +33,8 @@ export interface Copied {
 export interface StoreEvents {
   /** The last slice is on its way, or will never be. It can be called again. */
   onSent(): void;
+  /** The peer has answered `duplicate`, because it has this copy. */
+  onDuplicate(lastCopy: string): void;
   onDone(result: Copied | Refusal | Failed): void;
 }
 
@@ -103,7 +105,8 @@ export class StoreWork<Data> implements Work<Data> {
     return { work: this, count, bytes, batchBytes: bytes - count * COPY_BYTES };
   }
 
-  #takeStored({ answers, rejected }: Stored, slice: Slice<Data>): void {
+  #takeStored({ answers, rejected, lastCopy }: Stored, slice: Slice<Data>): void {
+    if (lastCopy !== undefined) this.events.onDuplicate(lastCopy);
     const sent = firstOfRuns(this.#runs, slice.count);
     const start = this.#answers.length;
     // An earlier request without a response has probably stored a duplicate. The loop would take it for the copy of a second sender.

@@ -1,11 +1,11 @@
 /** Removes the windows of old lives, because each life of a sender would otherwise leave one record in each segment for ever. */
-import { DedupWindow } from '../../../modules/dedup-keys/index.js';
+
 import { comparePositions, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
-import { FULL_RANGE } from '../../../modules/ring/index.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
-import { highestOf, keyIn, proofsOf, withoutLife } from '../../send-queue/internal.js';
+import { keyIn, withoutLife } from '../../send-queue/internal.js';
 import { readRecord, windowKey, windowPrefix } from '../records.js';
 import type { TopicWrites } from '../store.js';
+import { lastCopyIn } from './last-copy.js';
 
 /** A backup of the sender can still have the batches of these lives. Without their windows, its restore would store them twice. */
 const KEPT_LIVES = 32;
@@ -21,8 +21,8 @@ export async function removeOldLives<Data>(
   if (keys.length <= KEPT_LIVES) return;
   const deleted: { readonly key: string; readonly last: SourcePosition }[] = [];
   for (const key of keys) {
-    const window = DedupWindow.restore((await readRecord(topic, key)) as DedupSnapshot);
-    const last = highestOf(proofsOf(window, key.slice(windowPrefix(segmentId).length), FULL_RANGE));
+    const window = (await readRecord(topic, key)) as DedupSnapshot | undefined;
+    const last = lastCopyIn(window, key.slice(windowPrefix(segmentId).length));
     if (last !== undefined && !isAfter(last, deletedUpTo)) deleted.push({ key, last });
   }
   deleted.sort((a, b) => comparePositions(b.last, a.last));

@@ -1,13 +1,15 @@
 /** Stores the copies of one job in one transaction. */
 
-import { parseSourcePosition } from '../../../modules/entry/index.js';
+import { later, parseSourcePosition } from '../../../modules/entry/index.js';
 import { refuseArgument } from '../../../modules/errors.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
+import { textOf } from '../../send-queue/internal.js';
 import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
 import type { ClusterStore, TopicWrites } from '../store.js';
 import { type Refusal, type Stored, type StoreJob, shortened } from '../wire/index.js';
 import { admitRuns, checkedRuns, type LoadedRun, type RunsAdmission } from './admit-runs.js';
 import { refusalOf } from './generations.js';
+import { lastCopyIn } from './last-copy.js';
 import { checkMarked } from './marked-copies.js';
 import { removeOldLives } from './old-lives.js';
 
@@ -47,7 +49,12 @@ export async function storeCopies<Data>(
     for (const [segmentId, window] of admission.windows) {
       await topic.put(windowKey(segmentId, producer), JSON.stringify(window));
     }
-    return { type: 'stored', answers: admission.answers, rejected: rejection?.rejected };
+    const { answers } = admission;
+    const repeated = checked.runs.filter(({ index }) => answers[index] === 'duplicate' || answers[index] === 'partial');
+    const keys = new Set(repeated.map(({ segmentId }) => windowKey(segmentId, producer)));
+    const lastCopies = Array.from(keys, (key) => lastCopyIn(windows.get(key), producer));
+    const lastCopy = textOf(lastCopies.reduce(later, undefined));
+    return { type: 'stored', answers, rejected: rejection?.rejected, lastCopy };
   });
 }
 

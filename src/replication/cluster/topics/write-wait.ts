@@ -94,7 +94,7 @@ export class WriteWait<Data, Message extends MessageHashes> {
     const reason = reasonNotCopied(record.progress, position);
     if (reason !== undefined) throw this.#error(`for ${show(pair.sender.name)}, ${reason}`);
     if (isAfter(position, record.progress.cursor)) throw this.#error(GONE);
-    if (mayBeDropped(record, position) && !this.#isLastCopyIn(record)) throw this.#error(FREED);
+    if (mayBeDropped(record, position)) throw this.#error(FREED);
     return record;
   }
 

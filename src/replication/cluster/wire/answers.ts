@@ -1,5 +1,6 @@
 /** The answers to jobs, and the response that carries them in the order of the jobs. */
 
+import { parseSourcePosition } from '../../../modules/entry/index.js';
 import { checkInteger, checkList, checkObject, messageOf, refuseArgument, show } from '../../../modules/errors.js';
 import { type ExchangeResult, readExchangeResults } from '../../convergence/index.js';
 import type { CopyAnswer, DescribedSegment } from '../../send-queue/index.js';
@@ -25,6 +26,8 @@ export interface Stored {
   readonly answers: readonly CopyAnswer[];
   /** A batch in the first run without an answer. `index` counts all batches of the job. */
   readonly rejected?: { readonly index: number; readonly reason: string } | undefined;
+  /** If the job has had duplicates: the last copy that its windows had before. A later copy would hide it from the next view. */
+  readonly lastCopy?: string | undefined;
   /** How long the job has waited for other jobs before its transaction. */
   readonly waitedMs?: number | undefined;
   /** The time of its transaction, unless that was quick. */
@@ -156,10 +159,11 @@ function checkedFailure({ reason, isBusy, isUnwritable }: Failed): Failed {
   return isUnwritable === true ? unwritable(reason) : failed(reason);
 }
 
-function checkStored({ answers, rejected, waitedMs, slowMs }: Stored, { runs }: StoreJob): void {
+function checkStored({ answers, rejected, lastCopy, waitedMs, slowMs }: Stored, { runs }: StoreJob): void {
   if (!Array.isArray(answers) || answers.length > runs.length || !answers.every((one) => COPY_ANSWERS.includes(one))) {
     refuseArgument('the answers of the peer', answers, `at most ${runs.length} answers to copies`);
   }
+  if (lastCopy !== undefined) parseSourcePosition(lastCopy);
   if (waitedMs !== undefined) checkInteger('the wait of the job', waitedMs);
   if (slowMs !== undefined) checkInteger('the time of the transaction', slowMs);
   if (rejected === undefined) return;

@@ -130,14 +130,20 @@ export class TopicLoop<Data, Message extends MessageHashes> {
   /** Returns a function that says whether the loop has examined all present signs of a restore of the source, in one segment or in all. */
   markSearches(segmentId?: number): () => boolean {
     const senders = segmentId === undefined ? this.#senders : [this.#tree.get(segmentId) ?? []].flat();
-    const marks = senders.map((sender) => sender.markSearches());
-    return () => this.#shared.run.isOver || marks.every((hasEnded) => hasEnded());
+    const marks = senders.map(({ source }) => source.watch.markSearches());
+    return () => marks.every((hasEnded) => hasEnded());
   }
 
   /** Call it before the response to that request arrives. */
   takeRejection({ producer, position, reason }: Readonly<Record<'producer' | 'position' | 'reason', string>>): void {
     const source = this.#tree.senderOf(producer)?.source;
     if (source !== undefined) source.blockade.rejection = { position: parseSourcePosition(position), reason };
+  }
+
+  /** The destination has answered `duplicate`, because it has this copy. Call it before that response arrives. */
+  takeDuplicate(producer: string, lastCopy: SourcePosition): void {
+    const source = this.#tree.senderOf(producer)?.source;
+    if (source?.key === producer) source.watch.takeUnsent(lastCopy);
   }
 
   isDrained(segment: Segment): boolean {

@@ -480,7 +480,7 @@ describe('a failure', () => {
     ['read', [{ position, data: [] }], /isCopy is undefined: must be true or false/],
     ['read', [1, 2].map(() => ({ position, data: [], isCopy: false })), /the position 1:1: must be after 1:1/],
     ['loadProgress', '{"cursor":"1:1"}', /must be the object that saveProgress has got/],
-    ['loadProgress', { version: 2 }, /A later version of isthmus wrote it/],
+    ['loadProgress', { version: 3 }, /A later version of isthmus wrote it/],
     ['describe', [], /describe has failed/],
     ['store', ['stored'], /must be a list with the `response` of admitCopies/],
     ['store', [], /one answer of admitCopies for each of the 1 copies/],
