@@ -121,6 +121,38 @@ describe('a store with lives whose positions return', () => {
     await expectWhole(stage, kept);
   });
 
+  it('finds a woken write before its cursor at once, among many topics', async () => {
+    const stage = await newForkStage({ ...LIVES, ...OFFSETS });
+    const { east, west } = stage;
+    for (let i = 0; i < 500; i++) east.create(`quiet${i}`);
+    await stage.pass(20_000);
+    const replica = east.store.snapshot();
+    await stage.writeMany(3, 50, { waits: false });
+    await stage.pass(200);
+    east.store.restore(replica);
+    east.produce('t', 'new');
+    await stage.pass(500);
+
+    expect(west.store.data('t').at(-1)).toBe('new');
+  });
+
+  it('sends the new writes to a peer whose starting point the failover has undone', async () => {
+    const { east, west, pass, settle } = await newForkStage(LIVES);
+    await settle(east.replication.removePeer('west'));
+    east.produce('t', 'excluded');
+    const replica = east.store.snapshot();
+    east.store.skewMs = 600_000;
+    east.produce('t', 'lost');
+    await settle(east.replication.addPeer('west', east.peer('west', { startAt: 'latest' })));
+    east.store.restore(replica);
+    east.store.skewMs = 0;
+    await pass(10_000);
+    east.produce('t', 'new');
+    await pass(5_000);
+
+    expect(west.store.data('t')).toEqual(['new']);
+  });
+
   it('confirms a write that has outlasted a failover which no loop has noticed', async () => {
     const stage = await newForkStage(LIVES);
     const { east } = stage;

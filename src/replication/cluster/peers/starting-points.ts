@@ -4,6 +4,7 @@
  */
 
 import type { SourcePosition } from '../../../modules/entry/index.js';
+import { earliest } from '../../../modules/entry/index.js';
 import { checkVersion } from '../../../modules/errors.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { inTransaction, layoutOf, readFacts, readRecord } from '../records.js';
@@ -78,7 +79,8 @@ export class StartingPoints<Data> {
     const start = this.#fixed.get(name);
     if (start === undefined || (await this.#lastJoinOf(this.context.store.topic(name))) === this.join.id) return;
     await this.#change(name, async (topic, facts) => {
-      if (facts.generation === start.facts.generation) await this.#store(topic, facts, start);
+      if (facts.generation === start.facts.generation)
+        await this.#store(topic, facts, await withinLogs(topic, facts, start));
     });
   }
 
@@ -146,6 +148,16 @@ export class StartingPoints<Data> {
   #pairOf(facts: TopicFacts) {
     return { cluster: this.context.settings.cluster, peer: this.peer, facts };
   }
+}
+
+/** A failover can remove the last excluded batches. With a clock that is behind, new batches would then lie before the start. */
+async function withinLogs<Data>(topic: TopicReads<Data>, facts: TopicFacts, start: TopicStart): Promise<TopicStart> {
+  const positions: [number, SourcePosition | undefined][] = [];
+  for (const [segmentId, last] of start.positions) {
+    const end = layoutOf(facts).segments.has(segmentId) ? await lastPositionOf(topic, segmentId) : undefined;
+    positions.push([segmentId, earliest(last, end)]);
+  }
+  return { ...start, positions };
 }
 
 /** True if the segment was sealed and pruned before the start was fixed. A failover has then brought it back. */

@@ -93,6 +93,18 @@ export class DropWatch<Data> {
     );
   }
 
+  /** The second starting point of a destination excludes the batches that were written since its first join. */
+  async checkStart(owedAfter: SourcePosition): Promise<void> {
+    const { startAfter, dropped } = this.source.progress.current;
+    if (startAfter === undefined || dropped !== undefined) return;
+    const upTo = await this.#lastOwnIn({ after: owedAfter, upTo: startAfter });
+    if (upTo === undefined) return;
+    const found =
+      'a restore of the source has undone the join of the destination, which has joined again at the latest message';
+    const harm = `It lacks the batches after ${textOf(owedAfter)} up to ${textOf(upTo)}. Produce those messages again`;
+    this.#takeDrops({ after: owedAfter, upTo }, 'trimmed', `${found}. ${harm}`);
+  }
+
   #takeDrops(span: PositionSpan, code: 'reusedPositions' | 'trimmed', problem: string): void {
     const { progress } = this.source;
     const isReported = dropsIn(progress.current) !== undefined;

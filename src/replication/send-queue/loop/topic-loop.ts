@@ -119,7 +119,7 @@ export class TopicLoop<Data, Message extends MessageHashes> {
       this.#awaitedLayout = this.#shared.layout.refresh();
     for (const { state, source } of sender === undefined ? this.#tree.senders : [sender]) {
       if (state.type !== 'copying') continue;
-      state.copier.reader.wake();
+      state.copier.reader.takeWrite();
       // The reader looks only after its cursor.
       if (openHoleIn(source.progress.current) !== undefined) source.watch.check();
     }
