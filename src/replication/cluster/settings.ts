@@ -3,10 +3,37 @@ import { checkFunction, checkInteger, checkObject, refuseArgument, show } from '
 import type { Caps } from '../../modules/merge-rule/internal.js';
 import { checkHost, checkHostObject, type Limits, limitsOf } from '../send-queue/internal.js';
 import type { Now, Peer, ReceiverOptions, ReplicateClusterOptions } from './options.js';
+import { checkSpelling, hasField, isData, type KnownFields, REQUIRED } from './spelling.js';
 import type { ClusterStore } from './store.js';
 
 const DEFAULT_CAPS: Caps = { maxSegments: 64, maxEntryBucketsPerSegment: 16 };
 const DEFAULT_BYTES_IN_FLIGHT = 64 * 2 ** 20;
+
+/** A name is part of producer keys, which have at most 1,024 characters. Databases refuse or replace NUL and lone surrogates. */
+const CLUSTER_NAME = /^[^\0\p{Surrogate}]{1,900}$/u;
+
+const OPTION_FIELDS = {
+  cluster: REQUIRED,
+  now: REQUIRED,
+  format: REQUIRED,
+  wait: REQUIRED,
+  onError: REQUIRED,
+  signal: (value) => hasField(value, 'aborted'),
+  createTopics: isData,
+  caps: (value) => hasField(value, 'maxSegments'),
+  budget: (value) => hasField(value, 'acquire'),
+  maxRequestBytes: isData,
+  maxBytesInFlight: isData,
+  maxReplicaLagMs: isData,
+} satisfies KnownFields<ReplicateClusterOptions<unknown, unknown>>;
+
+const PEER_FIELDS = {
+  send: REQUIRED,
+  startAt: (value) => value === 'earliest' || value === 'latest',
+  maxBytesPerSecond: isData,
+} satisfies KnownFields<Peer<unknown>>;
+
+const CAPS_FIELDS = { maxSegments: isData, maxEntryBucketsPerSegment: isData } satisfies KnownFields<Caps>;
 
 export interface ClusterSettings extends Limits {
   readonly cluster: string;
@@ -21,10 +48,9 @@ export function checkStore<Data>(store: ClusterStore<Data>): void {
 
 export function settingsOf<Data, Message>(options: ReplicateClusterOptions<Data, Message>): ClusterSettings {
   checkHost(options);
+  checkSpelling('options', options, OPTION_FIELDS);
   const { cluster, format, createTopics = true, caps = DEFAULT_CAPS } = options;
-  if (typeof cluster !== 'string' || cluster === '') {
-    refuseArgument('options.cluster', cluster, 'the name of this cluster');
-  }
+  checkClusterName('options.cluster', cluster, 'this cluster');
   checkFunction('options.now', options.now);
   const now = (): number => checkInteger('the result of options.now', options.now());
   now();
@@ -34,6 +60,7 @@ export function settingsOf<Data, Message>(options: ReplicateClusterOptions<Data,
   }
   if (typeof createTopics !== 'boolean') refuseArgument('options.createTopics', createTopics, 'true or false');
   checkObject('options.caps', caps);
+  checkSpelling('options.caps', caps, CAPS_FIELDS);
   return {
     ...limitsOf(options, DEFAULT_BYTES_IN_FLIGHT),
     cluster,
@@ -47,11 +74,11 @@ export function settingsOf<Data, Message>(options: ReplicateClusterOptions<Data,
 }
 
 export function checkPeer<Data>(name: string, peer: Peer<Data>, cluster: string): void {
-  if (typeof name !== 'string' || name === '' || name === cluster) {
-    refuseArgument('the name of a peer', name, 'the name of another cluster');
-  }
+  checkClusterName('the name of a peer', name, 'another cluster');
+  if (name === cluster) refuseArgument('the name of a peer', name, 'the name of another cluster');
   const label = `peers[${show(name)}]`;
   checkHostObject(label, peer, ['send']);
+  checkSpelling(label, peer, PEER_FIELDS);
   const { startAt = 'earliest', maxBytesPerSecond } = peer;
   if (startAt !== 'earliest' && startAt !== 'latest') {
     refuseArgument(`${label}.startAt`, startAt, '"earliest" or "latest"');
@@ -63,8 +90,11 @@ export function checkReceiver<Data>(store: ClusterStore<Data>, options: Receiver
   checkObject('store', store);
   for (const name of ['topic', 'transaction', 'loadState'] as const) checkFunction(`store.${name}`, store[name]);
   checkObject('options', options);
-  if (typeof options.cluster !== 'string' || options.cluster === '') {
-    refuseArgument('options.cluster', options.cluster, 'the name of this cluster');
-  }
+  checkClusterName('options.cluster', options.cluster, 'this cluster');
   checkFunction('options.now', options.now);
+}
+
+function checkClusterName(label: string, name: string, owner: string): void {
+  if (typeof name === 'string' && CLUSTER_NAME.test(name)) return;
+  refuseArgument(label, name, `the name of ${owner}: a text of 1..900 characters, without NUL or a lone surrogate`);
 }

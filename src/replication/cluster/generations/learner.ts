@@ -7,6 +7,8 @@ import type { ClusterClock } from '../clock.js';
 import type { PeerLink } from '../link/index.js';
 import { inTransaction, readFacts } from '../records.js';
 import type { ClusterStore, TopicId } from '../store.js';
+import type { Listed, ListJob } from '../wire/index.js';
+import { digestOf } from './digest.js';
 import { readGenerations } from './listing.js';
 import { saveGeneration } from './store-parts.js';
 
@@ -21,9 +23,24 @@ interface LinkedPeer {
   readonly link: Pick<PeerLink<unknown>, 'listGenerations'>;
 }
 
+/** The result of a comparison. It stays true while both lists keep their digests. */
+interface Comparison {
+  readonly ownDigest: string;
+  readonly peerDigest: string | undefined;
+  /** The names whose generation is higher on the peer than here. */
+  readonly higher: readonly TopicId[];
+}
+
+/** The generations of this cluster. */
+interface OwnList {
+  readonly topics: readonly TopicId[];
+  readonly digest: string;
+}
+
 export class Learner<Data> {
   /** The time of the next round. It is infinite during a round. */
   readonly #dueMs = new WeakMap<LinkedPeer, number>();
+  readonly #compared = new WeakMap<LinkedPeer, Comparison>();
 
   constructor(
     private readonly store: ClusterStore<Data>,
@@ -36,50 +53,79 @@ export class Learner<Data> {
     if (this.store.listGenerations !== undefined) this.clock.every(TICK_MS, () => this.#tick());
   }
 
+  /** The regular rounds of all peers begin in the same tick, and share one list. */
   #tick(): void {
+    let own: Promise<OwnList> | undefined;
     for (const peer of this.peers.values()) {
       if (!peer.isRunning || this.clock.nowMs < (this.#dueMs.get(peer) ?? 0)) continue;
       this.#dueMs.set(peer, Number.POSITIVE_INFINITY);
-      this.clock.start(() => this.#round(peer));
+      own ??= this.#readOwn();
+      const listing = own;
+      this.clock.start(() => this.#round(peer, listing));
     }
   }
 
-  async #round(peer: LinkedPeer): Promise<void> {
+  /** Only the list shows that a failover has undone a generation, so each round reads it. */
+  async #readOwn(): Promise<OwnList> {
+    const topics = await this.#call('listGenerations', () => readGenerations(this.store));
+    return { topics, digest: digestOf(topics) };
+  }
+
+  async #round(peer: LinkedPeer, listing: Promise<OwnList>): Promise<void> {
     const failures: unknown[] = [];
     try {
-      for (const topic of await this.#findHigher(peer)) {
-        // A name that fails must not hold up the other names.
-        await this.#call('saveGeneration', () => this.#learn(topic)).catch((cause: unknown) => failures.push(cause));
+      const own = await listing;
+      const comparison = await this.#compare(peer, own);
+      const learned: TopicId[] = [];
+      for (const topic of comparison.higher) {
+        try {
+          if (await this.#call('saveGeneration', () => this.#learn(topic))) learned.push(topic);
+        } catch (cause) {
+          // A name that fails must not hold up the other names.
+          failures.push(cause);
+        }
       }
+      this.#compared.set(peer, afterLearning(comparison, own, learned));
     } catch (cause) {
       failures.push(cause);
     }
-    this.#dueMs.set(peer, this.clock.nowMs + (failures.length > 0 ? RETRY_MS : ROUND_EVERY_MS));
+    const { nowMs } = this.clock;
+    this.#dueMs.set(peer, nowMs + (failures.length > 0 ? RETRY_MS : ROUND_EVERY_MS - (nowMs % ROUND_EVERY_MS)));
     if (failures.length === 0 || this.peers.get(peer.name) !== peer) return;
     const facts = { peer: peer.name, cause: failures[0] };
     this.clock.report('callFailed', 'learning the generations of the peer has failed', facts);
   }
 
-  /** The names whose generation is higher on the peer than here. */
-  async #findHigher({ link }: LinkedPeer): Promise<TopicId[]> {
-    const ofPeer: TopicId[] = [];
-    for (let hasMore = true; hasMore;) {
-      const answer = await link.listGenerations(ofPeer.at(-1)?.name);
-      if (answer.type === 'failed') throw new Error(answer.reason);
-      for (const topic of answer.topics) ofPeer.push(topic);
-      hasMore = answer.hasMore;
+  /** The peer sends no names if both lists are unchanged. After a change of this cluster's list, it sends none if both are equal. */
+  async #compare(peer: LinkedPeer, own: OwnList): Promise<Comparison> {
+    const last = this.#compared.get(peer);
+    const ifEqual = { ownDigest: own.digest, peerDigest: own.digest, higher: [] };
+    const expected = last?.ownDigest === own.digest && last.peerDigest !== undefined ? last : ifEqual;
+    let page = await pageOf(peer, { unless: expected.peerDigest });
+    if (page.digest === expected.peerDigest) return expected;
+
+    const known = new Map(own.topics.map(({ name, generation }) => [name, generation]));
+    const higher: TopicId[] = [];
+    let peerDigest = page.digest;
+    for (;;) {
+      for (const topic of page.topics) if (topic.generation > (known.get(topic.name) ?? 0)) higher.push(topic);
+      if (!page.hasMore) return { ownDigest: own.digest, peerDigest, higher };
+      page = await pageOf(peer, { after: page.topics.at(-1)?.name });
+      // No digest stands for the pages of different lists.
+      if (page.digest !== peerDigest) peerDigest = undefined;
     }
-    if (ofPeer.length === 0) return [];
-    const own = await this.#call('listGenerations', () => readGenerations(this.store));
-    const known = new Map(own.map(({ name, generation }) => [name, generation]));
-    return ofPeer.filter(({ name, generation }) => generation > (known.get(name) ?? 0));
   }
 
-  /** A topic that exists keeps its generation, because its messages can be those that the peer has deleted. */
-  #learn({ name, generation }: TopicId): Promise<void> {
+  /**
+   * Returns whether the name has at least this generation afterwards. A topic that exists keeps its generation, because its messages
+   * can be those that the peer has deleted.
+   */
+  #learn({ name, generation }: TopicId): Promise<boolean> {
     return inTransaction(this.store, name, async (topic) => {
       const facts = await readFacts(topic);
-      if (!facts.exists && facts.generation < generation) await saveGeneration(topic, { exists: false, generation });
+      if (facts.generation >= generation) return true;
+      if (!facts.exists) await saveGeneration(topic, { exists: false, generation });
+      return !facts.exists;
     });
   }
 
@@ -89,4 +135,19 @@ export class Learner<Data> {
     if ('cause' in outcome) throw outcome.cause;
     return outcome.value;
   }
+}
+
+async function pageOf({ link }: LinkedPeer, page: Omit<ListJob, 'kind'>): Promise<Listed> {
+  const answer = await link.listGenerations(page);
+  if (answer.type === 'failed') throw new Error(answer.reason);
+  return answer;
+}
+
+/** The learned names have changed the list of this cluster. That alone is no reason to fetch the names again. */
+function afterLearning(comparison: Comparison, own: OwnList, learned: readonly TopicId[]): Comparison {
+  if (learned.length === 0) return comparison;
+  const names = new Set(learned.map(({ name }) => name));
+  const isOther = ({ name }: TopicId) => !names.has(name);
+  const ownDigest = digestOf([...own.topics.filter(isOther), ...learned]);
+  return { ...comparison, ownDigest, higher: comparison.higher.filter(isOther) };
 }

@@ -2,7 +2,7 @@
 import type { ClusterStore, TopicId } from '../store.js';
 import { checkedTopicIds, type Listed } from '../wire/index.js';
 
-const NAMES_PER_PAGE = 5_000;
+const PAGE = { names: 5_000, characters: 2 ** 21 };
 
 /** A store without `listGenerations` has none. Rejects for a wrong value of the host. */
 export async function readGenerations<Data>(store: ClusterStore<Data>): Promise<TopicId[]> {
@@ -11,9 +11,31 @@ export async function readGenerations<Data>(store: ClusterStore<Data>): Promise<
   return topics.filter(({ generation }) => generation > 0);
 }
 
-/** The next names after `after`, in the order of their code units. */
-export function pageAfter(topics: readonly TopicId[], after: string | undefined): Listed {
-  const later = topics.filter(({ name }) => after === undefined || name > after);
-  later.sort((a, b) => (a.name < b.name ? -1 : 1));
-  return { type: 'listed', topics: later.slice(0, NAMES_PER_PAGE), hasMore: later.length > NAMES_PER_PAGE };
+/** In the order of their code units. */
+export function sortedByName(topics: readonly TopicId[]): TopicId[] {
+  return topics.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The next names after `after` in a sorted list. */
+export function pageAfter(sorted: readonly TopicId[], after: string | undefined): Listed {
+  const start = after === undefined ? 0 : indexAfter(sorted, after);
+  const topics: TopicId[] = [];
+  let characters = 0;
+  for (const topic of sorted.slice(start, start + PAGE.names)) {
+    topics.push(topic);
+    characters += topic.name.length;
+    if (characters >= PAGE.characters) break;
+  }
+  return { type: 'listed', topics, hasMore: start + topics.length < sorted.length };
+}
+
+function indexAfter(sorted: readonly TopicId[], name: string): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] as TopicId).name <= name) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

@@ -2,7 +2,7 @@
 
 import { IsthmusError, refuseArgument, show } from '../../../modules/errors.js';
 import { canPrune, type Layout, pruneSegment, type Segment } from '../../../modules/layout/index.js';
-import { readFacts, segmentPrefix } from '../records.js';
+import { readFacts, readKeys, segmentPrefix } from '../records.js';
 import type { IsConsumed } from '../replication.js';
 import type { TopicWrites } from '../store.js';
 import type { LayoutsOptions } from './options.js';
@@ -60,5 +60,5 @@ async function deleteSegment(topic: TopicWrites<unknown>, segmentId: number): Pr
     throw new IsthmusError('invalidOperation', problem);
   }
   await topic.deleteSegment(segmentId);
-  for (const key of await topic.keys(segmentPrefix(segmentId))) await topic.remove(key);
+  for (const key of await readKeys(topic, segmentPrefix(segmentId))) await topic.remove(key);
 }

@@ -3,7 +3,7 @@ import { checkInteger, checkVersion, IsthmusError, show } from '../../../modules
 import { hasShape, type Layout } from '../../../modules/layout/index.js';
 import { type ColdMarks, checkMarks, equalMarks, NO_MARKS } from '../../../modules/merge-rule/internal.js';
 import { type DedupSnapshot, inheritedWindows, type StoredWindow } from '../../send-queue/index.js';
-import { readFacts, readRecord, windowKey, windowPrefix } from '../records.js';
+import { readFacts, readKeys, readRecord, windowKey, windowPrefix } from '../records.js';
 import type { TopicReads, TopicWrites } from '../store.js';
 import { isSameLayout } from './decisions.js';
 
@@ -73,7 +73,7 @@ async function inheritWindows(topic: TopicWrites<unknown>, before: Layout, after
   for (const { segmentId } of before.active) {
     if (after.segments.get(segmentId)?.state !== 'sealed') continue;
     const prefix = windowPrefix(segmentId);
-    for (const key of await topic.keys(prefix)) {
+    for (const key of await readKeys(topic, prefix)) {
       const snapshot = (await readRecord(topic, key)) as DedupSnapshot;
       windows.push({ segmentId, producer: key.slice(prefix.length), snapshot });
     }

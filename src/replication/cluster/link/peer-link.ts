@@ -4,7 +4,7 @@ import type { DescribedSource } from '../../send-queue/index.js';
 import { REQUESTS_IN_FLIGHT, RoundTrip } from '../../send-queue/internal.js';
 import type { ClusterRequest, ClusterResponse } from '../options.js';
 import type { TopicId } from '../store.js';
-import type { Creation, Described, Exchanged, Failed, Job, Listed, Refusal } from '../wire/index.js';
+import type { Creation, Described, Exchanged, Failed, Job, Listed, ListJob, Refusal } from '../wire/index.js';
 import { ByteRate } from './byte-rate.js';
 import { type Carrier, type DestinationEvents, describeJob, LinkDestination, WITHDRAWN } from './destination.js';
 import { Gate } from './gate.js';
@@ -78,8 +78,8 @@ export class PeerLink<Data> {
     return this.#ask(this.#copies, { kind: 'exchange', topic: name, generation, state });
   }
 
-  listGenerations(after: string | undefined): Promise<Listed | Failed> {
-    return this.#ask(this.#checks, { kind: 'listGenerations', after });
+  listGenerations(page: Omit<ListJob, 'kind'>): Promise<Listed | Failed> {
+    return this.#ask(this.#checks, { kind: 'listGenerations', ...page });
   }
 
   /** Starts no more requests, not even probes. Jobs wait. */

@@ -1,4 +1,5 @@
 /** Answers a `describe`, and creates a missing topic if both clusters allow that. */
+import { checkObject } from '../../../modules/errors.js';
 import { hasShape } from '../../../modules/layout/index.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
 import { describeLayout } from '../../send-queue/internal.js';
@@ -6,8 +7,9 @@ import { createInGeneration } from '../generations/index.js';
 import type { ReceiverOptions } from '../options.js';
 import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
 import type { ClusterStore, TopicFacts, TopicReads, TopicWrites } from '../store.js';
-import { type Described, type DescribeJob, layoutFor, type Refusal } from '../wire/index.js';
+import { type CountWork, type Described, type DescribeJob, layoutFor, type Refusal } from '../wire/index.js';
 import { refusalOf } from './generations.js';
+import { canBeMerged, claimName } from './merged-names.js';
 
 export interface Description {
   readonly answer: Described | Refusal;
@@ -19,18 +21,23 @@ export async function describeTopic<Data>(
   store: ClusterStore<Data>,
   job: DescribeJob,
   options: ReceiverOptions,
+  countWork: CountWork = () => undefined,
 ): Promise<Description> {
+  checkObject('the request of the job', job.request);
+  const underLock = () =>
+    inTransaction(store, job.topic, (locked) => describeOrCreate(locked, job, options, countWork));
+  if (canBeMerged(job.topic)) return underLock();
   const topic = store.topic(job.topic);
   const facts = await readFacts(topic);
   const refusal = refusalOf(facts, job.generation);
   if (refusal === undefined) {
-    const { answer, lacksWindow } = await describeExisting(topic, facts, job, options);
+    const { answer, lacksWindow } = await describeExisting(topic, facts, job, options, countWork);
     // A deletion or a pruning between the reads removes windows, which would look like a restore.
     if (!lacksWindow || isUnchanged(facts, await readFacts(topic))) return { answer };
   } else if (refusal.type !== 'missing' || job.create === undefined) {
     return { answer: refusal };
   }
-  return inTransaction(store, job.topic, (locked) => describeOrCreate(locked, job, options));
+  return underLock();
 }
 
 function isUnchanged(before: TopicFacts, after: TopicFacts): boolean {
@@ -41,17 +48,21 @@ async function describeOrCreate<Data>(
   topic: TopicWrites<Data>,
   job: DescribeJob,
   options: ReceiverOptions,
+  countWork: CountWork,
 ): Promise<Description> {
-  const facts = await readFacts(topic);
+  let facts = await readFacts(topic);
   const refusal = refusalOf(facts, job.generation);
-  if (refusal === undefined) return describeExisting(topic, facts, job, options);
-  if (refusal.type !== 'missing' || job.create === undefined || topic.createTopic === undefined) {
-    return { answer: refusal };
+  if (refusal !== undefined) {
+    if (refusal.type !== 'missing' || job.create === undefined || topic.createTopic === undefined) {
+      return { answer: refusal };
+    }
+    const layout = layoutFor(job.create, options.now());
+    countWork(layout?.active.length ?? 1);
+    facts = await createInGeneration(topic, job.generation, layout);
   }
-
-  const created = await createInGeneration(topic, job.generation, layoutFor(job.create, options.now()));
-  const { answer } = await describeExisting(topic, created, job, options);
-  return { answer, isCreated: true };
+  if (canBeMerged(job.topic)) await claimName(topic, { name: job.topic, generation: job.generation });
+  const { answer } = await describeExisting(topic, facts, job, options, countWork);
+  return { answer, isCreated: refusal !== undefined };
 }
 
 async function describeExisting<Data>(
@@ -59,6 +70,7 @@ async function describeExisting<Data>(
   facts: TopicFacts,
   job: DescribeJob,
   { cluster }: ReceiverOptions,
+  countWork: CountWork,
 ): Promise<{ readonly answer: Described; readonly lacksWindow: boolean }> {
   let lacksWindow = false;
   async function readWindow(segmentId: number, producer: string): Promise<DedupSnapshot | undefined> {
@@ -67,7 +79,8 @@ async function describeExisting<Data>(
     return window as DedupSnapshot | undefined;
   }
   const layout = layoutOf(facts);
-  const segments = await describeLayout({ ...job.request, cluster }, cluster, layout, readWindow, job.isBrief === true);
+  const request = { cluster, sources: job.request.sources };
+  const segments = await describeLayout(request, cluster, layout, readWindow, job.isBrief === true, countWork);
   const canConverge = facts.layout !== undefined && hasShape(facts.layout);
   const isBrief = segments.length < layout.active.length;
   return { answer: { type: 'described', segments, canConverge, ...(isBrief && { isBrief }) }, lacksWindow };

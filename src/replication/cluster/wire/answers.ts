@@ -41,6 +41,8 @@ export interface Listed {
   readonly type: 'listed';
   readonly topics: readonly TopicId[];
   readonly hasMore: boolean;
+  /** Stands for the whole list from which the page is taken. A receiver that gives no digest sends all names in each round. */
+  readonly digest?: string | undefined;
 }
 
 /** The peer lacks the sender's generation of the topic. */
@@ -79,6 +81,8 @@ const SUCCESSES = {
 const REFUSALS: readonly unknown[] = ['missing', 'deleted', 'otherGeneration'];
 const COPY_ANSWERS: readonly unknown[] = ['stored', 'duplicate', 'sealed', 'gap', 'partial'];
 const MAX_REASON_LENGTH = 1_000;
+/** A response may be larger by the windows that its request has asked for. */
+const BYTES_PER_SOURCE = 4_096;
 
 export function isRefusal(answer: Answer): answer is Refusal {
   return REFUSALS.includes(answer.type);
@@ -121,7 +125,9 @@ export function formatResponse(answers: readonly Answer[]): ClusterResponse {
 
 /** Throws unless the response has one answer for each job. An answer that does not suit its job becomes a failure of that job. */
 export function parseResponse(response: ClusterResponse, jobs: readonly LoadedJob<unknown>[]): Answer[] {
-  const { answers } = parseVersioned('the response', response) as { readonly answers: readonly Answer[] };
+  const sources = jobs.reduce((sum, { job }) => sum + (job.kind === 'describe' ? job.request.sources.length : 0), 0);
+  const parsed = parseVersioned('the response', response, sources * BYTES_PER_SOURCE);
+  const { answers } = parsed as { readonly answers: readonly Answer[] };
   if (!Array.isArray(answers) || answers.length !== jobs.length) {
     refuseArgument('the response', response, `the result of receive, with ${jobs.length} answers`);
   }
@@ -186,10 +192,11 @@ function checkedPage(answer: Listed, { after }: ListJob): Listed {
   const hasMore = answer.hasMore === true;
   const advances = last !== undefined && (after === undefined || last > after);
   if (hasMore && !advances) refuseArgument('the last name of the page', last, 'a name after the previous page');
-  return { type: 'listed', topics, hasMore };
+  return { type: 'listed', topics, hasMore, ...(typeof answer.digest === 'string' && { digest: answer.digest }) };
 }
 
 function checkedExchange(answer: Exchanged): Exchanged | Failed {
+  checkObject('the result of the exchange', answer.result);
   // The job names the topic, and the reader of results refuses some names that a store may have.
   const [result] = readExchangeResults([{ ...answer.result, topic: 'topic' }]);
   if (result === undefined || 'refusal' in result) return failed(result?.refusal);

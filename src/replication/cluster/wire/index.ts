@@ -3,4 +3,5 @@ export * from './answers.js';
 export * from './creation.js';
 export type * from './jobs.js';
 export * from './request.js';
+export * from './response-room.js';
 export * from './runs.js';

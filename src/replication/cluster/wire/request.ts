@@ -12,13 +12,18 @@ import {
 import { checkCount } from '../../send-queue/internal.js';
 import type { ClusterRequest } from '../options.js';
 import type { Job, LoadedJob } from './jobs.js';
+import { checkJsonSize } from './json-size.js';
 
 /** The version of requests and responses. A new field or kind of job needs no new version. */
 export const WIRE_VERSION = 1;
 
 export const MAX_HEADER_LENGTH = 2 ** 25;
+/** Enough for a topic with 65,536 segments, and little enough for a heap of 256 MB. */
+const MAX_PARSED_BYTES = 144 * 2 ** 20;
 export const MAX_JOBS = 2 ** 12;
 export const MAX_BATCHES = 2 ** 20;
+/** A request has at most 16,384 runs with batches. A job that passes a skipped batch has one run for each segment of the receiver. */
+const MAX_RUNS = 2 ** 17;
 
 interface Header {
   readonly version: number;
@@ -60,6 +65,7 @@ export function parseRequest<Data>(request: ClusterRequest<Data>, cluster: strin
     taken += checkInteger(`jobs[${i}].batches`, job.batches ?? 0);
     return { job, batches: batches.slice(start, taken) };
   });
+  checkWork(jobs);
   if (taken !== batches.length) {
     const found = `the request has ${batches.length} batches, and its header names ${taken}`;
     throw new IsthmusError('invalidArgument', `${found}: the transport must carry all batches`);
@@ -67,6 +73,14 @@ export function parseRequest<Data>(request: ClusterRequest<Data>, cluster: strin
   const lost = batches.findIndex((batch) => batch === undefined || batch === null);
   if (lost >= 0) refuseArgument(`batches[${lost}]`, batches[lost], 'a batch');
   return loaded;
+}
+
+function checkWork(jobs: readonly Job[]): void {
+  let runs = 0;
+  for (const job of jobs) if (job.kind === 'store' && Array.isArray(job.runs)) runs += job.runs.length;
+  checkCount('runs', runs, MAX_RUNS);
+  // Such a job can read all deleted names. A sender asks for one page at a time.
+  checkCount('jobs listGenerations', jobs.filter(({ kind }) => kind === 'listGenerations').length, 1);
 }
 
 function parseHeader(text: string, cluster: string): Header {
@@ -81,9 +95,10 @@ function parseHeader(text: string, cluster: string): Header {
   return header;
 }
 
-/** Reads the JSON text of a header or a response, and checks its version. */
-export function parseVersioned(name: string, text: string): object {
+/** Reads the JSON text of a header or a response, and checks its version. Its values may take `extraBytes` more than is usual. */
+export function parseVersioned(name: string, text: string, extraBytes = 0): object {
   if (typeof text !== 'string') refuseArgument(name, text, 'the unchanged text from the other cluster');
+  checkJsonSize(name, text, MAX_PARSED_BYTES + extraBytes);
   let value: { readonly version?: unknown };
   try {
     value = JSON.parse(text);

@@ -3,11 +3,14 @@ import { type DedupSnapshot, DedupWindow, type Offer, parseOffer } from '../../.
 import { checkInteger, checkObject, IsthmusError, messageOf, refuseArgument } from '../../../modules/errors.js';
 import type { InheritedProof } from '../loop/evidence.js';
 import { type Ancestry, ancestryOf, parseAncestors, takeWindow } from './ancestry.js';
-import { checkCopyList, checkProducerKey } from './checks.js';
+import { checkCopyList, checkCount, checkProducerKey } from './checks.js';
 import type { CopyAnswer, CopyRequest, RequestedCopy, SegmentResponse } from './messages.js';
 
 /** Each ancestor costs the host a transaction. Each of the 65,536 hashes has at most one nearest ancestor. */
 const MAX_ANCESTORS = 2 ** 16;
+
+/** The first chunks that the offers of a request name as incomplete. Each takes far more memory than its text. */
+const MAX_INCOMPLETE = 2 ** 16;
 
 /** A copy that `copiesBySegment` has checked. */
 export interface CheckedCopy<Data> {
@@ -55,6 +58,8 @@ export function copiesBySegment<Data>(request: CopyRequest<Data>): SegmentCopies
   const { producer, copies } = request;
   checkProducerKey('the producer of the request', producer);
   checkCopyList(copies);
+  const incomplete = copies.reduce((sum, copy) => sum + (copy?.offer?.incomplete?.length ?? 0), 0);
+  checkCount('incomplete messages', incomplete, MAX_INCOMPLETE);
   const bySegment = new Map<number, { readonly copies: CheckedCopy<Data>[]; readonly ancestors: InheritedProof[] }>();
   let ancestorCount = 0;
   for (const [i, copy] of copies.entries()) {

@@ -3,11 +3,13 @@ import { type DedupSnapshot, DedupWindow } from '../../../modules/dedup-keys/ind
 import { checkFunction, checkObject, IsthmusError, refuseArgument, show } from '../../../modules/errors.js';
 import { findActiveSegment, hasShape, type Layout, type Segment } from '../../../modules/layout/index.js';
 import { checkRange, contains, overlapSearch, RING_END } from '../../../modules/ring/index.js';
-import { checkLayout, checkProducerKey, checkSourceList } from './checks.js';
+import { checkCount, checkLayout, checkProducerKey, checkSourceList } from './checks.js';
 import type { DescribedSegment, DescribedSource, DescribeRequest, StoredWindow } from './messages.js';
 
 /** A layout with so many active segments is always described in full. */
 const FEW_SEGMENTS = 16;
+/** Each overlap costs the host a read. This is enough for 65,536 segments, each with all 16 ancestors that its splits have left. */
+const MAX_OVERLAPS = 2 ** 21;
 
 /** Returns the stored window of a segment for a producer key, or undefined or null if there is none. */
 export type ReadWindow = (
@@ -18,8 +20,8 @@ export type ReadWindow = (
 /**
  * Answers a `DescribeRequest`. It reads the necessary windows one after the other, and needs no transaction. Read the layout
  * and the windows from the primary of your store, because old values look like a restore. Rejects with
- * `invalidArgument` for a malformed request or a request for another cluster, with `tooLarge` for more than 131,072 sources,
- * and with each error of `readWindow`.
+ * `invalidArgument` for a malformed request or a request for another cluster, with `tooLarge` for more than 131,072 sources
+ * or 2,097,152 overlaps of a source and a segment, and with each error of `readWindow`.
  *
  * In a layout with more than 16 active segments, one element stands for each run of neighbours that no source overlaps. A request without
  * sources gets all segments.
@@ -35,19 +37,29 @@ export function describeSegments(
   return describeLayout(request, cluster, layout, readWindow, true);
 }
 
-/** Like `describeSegments`. Without `isBrief`, each active segment has its own element. */
+/**
+ * Like `describeSegments`. Without `isBrief`, each active segment has its own element. Before the first read, `countWork` gets the number
+ * of segments and overlaps, and can throw.
+ */
 export async function describeLayout(
   request: DescribeRequest,
   cluster: string,
   layout: Layout,
   readWindow: ReadWindow,
   isBrief: boolean,
+  countWork?: (count: number) => void,
 ): Promise<DescribedSegment[]> {
   checkRequest(request, cluster);
   checkLayout('layout', layout);
   checkFunction('readWindow', readWindow);
   const sourcesIn = overlapSearch([...request.sources]);
   const listed = isBrief ? briefSegments(layout, request.sources) : layout.active;
+  let overlaps = 0;
+  for (const { range } of listed) {
+    overlaps += sourcesIn(range).length;
+    checkCount('or more overlaps of a source and a segment', overlaps, MAX_OVERLAPS);
+  }
+  countWork?.(listed.length + overlaps);
   const segments: DescribedSegment[] = [];
   for (const { segmentId, createdAtMs, range, entryBucketSplits } of listed) {
     const windows: StoredWindow[] = [];
