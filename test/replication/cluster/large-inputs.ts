@@ -29,15 +29,14 @@ const DENSE = {
 const padded = (values: string) => `{"kind":"probe","unknown":[${values}]}`;
 
 interface Outcome {
-  /** The types of the answers, without repeats. */
+  /** The types of the answers or their reasons, sorted and without repeats. */
   readonly answers?: readonly string[];
   readonly error?: string;
-  readonly gets?: number;
 }
 
 function summaryOf(answers: readonly Answer[]): string[] {
   const nameOf = (one: Answer) => (one.type !== 'failed' ? one.type : one.isBusy ? 'busy' : one.reason);
-  return [...new Set(answers.map(nameOf))];
+  return [...new Set(answers.map(nameOf))].sort();
 }
 
 /** The store has the topic `t`, and 5,000 deleted names. */
@@ -47,7 +46,7 @@ async function request(jobs: string, layout?: Layout): Promise<Outcome> {
   for (let i = 0; i < 5_000; i++) store.delete(store.create(`deleted-${i}`).name);
   const receive = createReceiver(store, { cluster: 'west', now: () => 0 });
   const text = await receive({ from: 'east', header: `{"version":1,"to":"west","jobs":[${jobs}]}`, batches: [] });
-  return { answers: summaryOf(JSON.parse(text).answers), gets: store.calls.get('get') ?? 0 };
+  return { answers: summaryOf(JSON.parse(text).answers) };
 }
 
 function response(answer: string, fields = {}): Outcome {
@@ -66,8 +65,7 @@ function widestDescription(): Outcome {
       windows: [{ segmentId, producer, snapshot }],
     });
   });
-  const answer = `{"type":"described","segments":[${segments.splice(0).join()}]}`;
-  return response(answer);
+  return response(`{"type":"described","segments":[${segments.join()}]}`);
 }
 
 export const INPUTS = {

@@ -7,7 +7,14 @@ import { createInGeneration } from '../generations/index.js';
 import type { ReceiverOptions } from '../options.js';
 import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
 import type { ClusterStore, TopicFacts, TopicReads, TopicWrites } from '../store.js';
-import { type CountWork, type Described, type DescribeJob, layoutFor, type Refusal } from '../wire/index.js';
+import {
+  type CountWork,
+  type Described,
+  type DescribeJob,
+  layoutFor,
+  type Refusal,
+  segmentCountOf,
+} from '../wire/index.js';
 import { refusalOf } from './generations.js';
 import { canBeMerged, claimName } from './merged-names.js';
 
@@ -56,9 +63,8 @@ async function describeOrCreate<Data>(
     if (refusal.type !== 'missing' || job.create === undefined || topic.createTopic === undefined) {
       return { answer: refusal };
     }
-    const layout = layoutFor(job.create, options.now());
-    countWork(layout?.active.length ?? 1);
-    facts = await createInGeneration(topic, job.generation, layout);
+    countWork(segmentCountOf(job.create));
+    facts = await createInGeneration(topic, job.generation, layoutFor(job.create, options.now()));
   }
   if (canBeMerged(job.topic)) await claimName(topic, { name: job.topic, generation: job.generation });
   const { answer } = await describeExisting(topic, facts, job, options, countWork);

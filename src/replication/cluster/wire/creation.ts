@@ -21,6 +21,12 @@ export function creationOf(layout: Layout | undefined): Creation {
   return { shape: shapeOf(layout), ...(layout.base !== undefined && { base: layout.base }) };
 }
 
+/** Needs no check of the creation, which costs as much as its segments. */
+export function segmentCountOf(creation: Creation): number {
+  const cells = creation?.shape?.cells;
+  return Array.isArray(cells) ? cells.length : 1;
+}
+
 /** The first layout of the created topic. Throws for a malformed value. */
 export function layoutFor(creation: Creation, nowMs: number): Layout | undefined {
   checkObject('create', creation);
