@@ -214,7 +214,7 @@ describe('the generations of the peers', () => {
     east.store.before = undefined;
     await pass(10_000);
     expect(unknown()).toEqual(['topic-0']);
-    expect(east.store.calls.get('listGenerations')).toBe(3);
+    expect(east.store.calls.get('listGenerations')).toBe(2);
 
     west.store.before = undefined;
     await pass(11_000);

@@ -14,12 +14,12 @@ describe.each(['orders-\udc00', 'orders-\ufffd'])('the topic %j beside a name wi
       store.topic = (name) => topic(inUtf8(name));
       store.transaction = (name, work) => transaction(inUtf8(name), work);
     }
+    east.start();
     for (const name of [FIRST, second]) {
       east.create(name);
       east.produce(name, name === FIRST ? 'first' : 'second');
+      await stage.pass(10_000);
     }
-    east.start();
-    await stage.pass(10_000);
     return stage;
   }
 

@@ -125,8 +125,8 @@ export function formatResponse(answers: readonly Answer[]): ClusterResponse {
 
 /** Throws unless the response has one answer for each job. An answer that does not suit its job becomes a failure of that job. */
 export function parseResponse(response: ClusterResponse, jobs: readonly LoadedJob<unknown>[]): Answer[] {
-  const sources = jobs.reduce((sum, { job }) => sum + (job.kind === 'describe' ? job.request.sources.length : 0), 0);
-  const parsed = parseVersioned('the response', response, sources * BYTES_PER_SOURCE);
+  const sources = jobs.flatMap(({ job }) => (job.kind === 'describe' ? job.request.sources : []));
+  const parsed = parseVersioned('the response', response, sources.length * BYTES_PER_SOURCE);
   const { answers } = parsed as { readonly answers: readonly Answer[] };
   if (!Array.isArray(answers) || answers.length !== jobs.length) {
     refuseArgument('the response', response, `the result of receive, with ${jobs.length} answers`);
