@@ -10,8 +10,8 @@ import { newStage } from './stage.js';
 describe('the room in a response', () => {
   it('a sender retries the topics that a response had no room for, and reports nothing', async () => {
     const { east, west, pass } = newStage(['east', 'west']);
-    const names = Array.from({ length: 20 }, (_, i) => `topic-${i}`);
-    const wide = createLayout({ segments: 4_096, buckets: 1, nowMs: 1 });
+    const names = Array.from({ length: 14 }, (_, i) => `topic-${i}`);
+    const wide = createLayout({ segments: 4, buckets: 65_536, nowMs: 1 });
     for (const name of names) {
       west.create(name, wide);
       east.create(name);
