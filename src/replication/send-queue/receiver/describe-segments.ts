@@ -52,7 +52,7 @@ export async function describeLayout(
   checkRequest(request, cluster);
   checkLayout('layout', layout);
   checkFunction('readWindow', readWindow);
-  const sourcesIn = overlapSearch([...request.sources]);
+  const sourcesIn = overlapSearch(withoutRepeats(request.sources));
   const listed = isBrief ? briefSegments(layout, request.sources) : layout.active;
   let overlaps = 0;
   for (const { range } of listed) {
@@ -73,6 +73,11 @@ export async function describeLayout(
     segments.push({ segmentId, createdAtMs, range, entryBucketSplits, windows });
   }
   return segments;
+}
+
+function withoutRepeats(sources: readonly DescribedSource[]): DescribedSource[] {
+  const keyOf = ({ producer, range }: DescribedSource) => `${range.start} ${range.end} ${producer}`;
+  return [...new Map(sources.map((source) => [keyOf(source), source])).values()];
 }
 
 /**
