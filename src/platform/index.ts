@@ -2,6 +2,7 @@
 
 export * from '../modules/detached.js';
 export * from '../modules/meter.js';
+export * from '../modules/similar.js';
 export * from './background-tasks.js';
 export * from './checksum.js';
 export * from './clock.js';
@@ -19,7 +20,6 @@ export * from './removed-options.js';
 export * from './retry.js';
 export * from './scratch-file.js';
 export * from './secrets.js';
-export * from './similar.js';
 export * from './split-hosts.js';
 export * from './timer.js';
 export * from './waiting.js';

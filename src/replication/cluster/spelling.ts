@@ -1,6 +1,6 @@
 /** Refuses a field that nearly spells a known field. Other fields are allowed, because hosts spread their own objects into the options. */
 import { IsthmusError, isRecord, show } from '../../modules/errors.js';
-import { similar } from '../../platform/similar.js';
+import { similar } from '../../modules/similar.js';
 
 /** Says whether a value under a similar name was meant for this field. Short names have ordinary neighbours, such as `bucket` and `budget`. */
 type IsMeant = (value: unknown) => boolean;

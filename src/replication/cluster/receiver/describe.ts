@@ -28,7 +28,7 @@ export async function describeTopic<Data>(
   store: ClusterStore<Data>,
   job: DescribeJob,
   options: ReceiverOptions,
-  countWork: CountWork = () => undefined,
+  countWork: CountWork,
 ): Promise<Description> {
   checkObject('the request of the job', job.request);
   const underLock = () =>

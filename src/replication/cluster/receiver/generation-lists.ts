@@ -22,7 +22,7 @@ export class GenerationLists<Data> {
   constructor(
     private readonly store: ClusterStore<Data>,
     private readonly turns: TopicTurns,
-    private readonly now: Now = () => 0,
+    private readonly now: Now,
   ) {}
 
   async answer(job: ListJob, from: string): Promise<Answer> {

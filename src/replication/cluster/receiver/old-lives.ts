@@ -3,7 +3,7 @@
 import { comparePositions, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
 import { keyIn, withoutLife } from '../../send-queue/internal.js';
-import { readRecord, windowKey, windowPrefix } from '../records.js';
+import { readKeys, readRecord, windowKey, windowPrefix } from '../records.js';
 import type { TopicWrites } from '../store.js';
 import { lastCopyIn } from './last-copy.js';
 
@@ -17,7 +17,7 @@ export async function removeOldLives<Data>(
   producer: string,
   deletedUpTo: SourcePosition,
 ): Promise<void> {
-  const keys = await topic.keys(windowKey(segmentId, keyIn(withoutLife(producer), '')));
+  const keys = await readKeys(topic, windowKey(segmentId, keyIn(withoutLife(producer), '')));
   if (keys.length <= KEPT_LIVES) return;
   const deleted: { readonly key: string; readonly last: SourcePosition }[] = [];
   for (const key of keys) {

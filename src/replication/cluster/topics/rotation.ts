@@ -7,6 +7,8 @@ export class Rotation<Member> {
 
   /** Goes on where the last visit has stopped, and yields each member at most once. */
   *next(): Generator<Member> {
+    // An iterator that is not advanced keeps each earlier table of its set in memory, with the members of that table.
+    if (this.members.size === 0) this.#rest = undefined;
     for (let left = this.members.size; left > 0 && this.members.size > 0;) {
       this.#rest ??= this.members.values();
       const step = this.#rest.next();
