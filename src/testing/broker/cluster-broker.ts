@@ -92,7 +92,7 @@ function checkClusterBroker<Data>(broker: ClusterBroker<Data>): void {
 /** A lag that is not known counts as a backlog. */
 function backlogOf<Data>(replication: ClusterReplication<Data>): number {
   return replication.status().peers.reduce((sum, { lagMs, topics }) => {
-    return sum + Number(lagMs !== 0) + topics.starting + topics.copying + topics.waiting + topics.blocked;
+    return sum + Number(lagMs === undefined) + topics.starting + topics.copying + topics.waiting + topics.blocked;
   }, 0);
 }
 

@@ -37,6 +37,7 @@ describe.each([
       stage.retain();
       expect(east.replication.status().health).toBe('unhealthy');
     }
+    expect(east.peerStatus('west')).toMatchObject({ lagMs: undefined, backlog: undefined });
 
     expect(stage.arrivalOf(dropped).missing).toEqual(dropped);
     expect(stage.waitsIn('rejected')).toEqual(dropped);

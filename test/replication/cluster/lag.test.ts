@@ -46,6 +46,18 @@ describe('the clock of the lag', () => {
     expect(replication.status().problems.join()).toContain('is 70 s behind');
   });
 
+  it('starts with the join of a peer that is added after late timers', async () => {
+    const { east, pass, settle, time } = newStage(['east', 'west'], { without: ['backlog'] });
+    east.create('orders');
+    east.produce('orders', 'a');
+    east.to('west').before = ({ batches }) => batches.length > 0 && hang();
+    const replication = east.start({ wait: (ms) => time.wait(3 * ms) }, {});
+    await pass(3 * MINUTE);
+    await settle(replication.addPeer('west', east.peer('west')));
+    await pass(10 * SECOND);
+    expect(east.peerStatus('west')?.lagMs).toBeCloseTo(10 * SECOND, -3);
+  });
+
   it('is current while the process is blocked and no timer runs', async () => {
     let blockedMs = 0;
     const { east, gate, lagMs } = await started(1, ({ time }) => ({ now: () => time.nowMs + blockedMs }));

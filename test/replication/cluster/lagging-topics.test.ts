@@ -74,9 +74,18 @@ describe('laggingTopics', () => {
     expect(listed({ limit: 4 })).toEqual(Array(4).fill(expect.stringMatching(/to north: paused$/)));
   });
 
+  it('has all topics of an absent peer', async () => {
+    const { east, pass } = await started();
+    const replication = east.start({}, { west: east.peer('west') });
+    await pass(5 * SECOND);
+    const absent = { peer: 'north', lagMs: undefined, reason: expect.stringContaining('absent') };
+    expect(replication.laggingTopics()).toMatchObject(Array(6).fill(absent));
+  });
+
   it.each([
     [null, 'options is null'],
     [{ peer: 7 }, 'options.peer is 7'],
+    [{ peer: 'south' }, 'options.peer is "south"'],
     [{ limit: 0 }, 'options.limit is 0'],
     [{ limit: 1.5 }, 'options.limit is 1.5'],
   ])('refuses the options %j', async (options, message) => {

@@ -12,6 +12,10 @@ import { copiesOf, PRODUCER, runsOf, SOURCES } from './jobs.js';
 import { MemoryStore } from './memory-store.js';
 
 class Clock extends Tasks<never, object> {
+  get elapsedMs(): number {
+    return this.nowMs;
+  }
+
   report(): never {
     throw new Error('a link makes no reports through its clock');
   }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createLayout } from '../../../src/modules/layout/index.js';
 import { type PeerStatus, RateBudget } from '../../../src/replication/index.js';
-import { SECOND } from './operator-stage.js';
+import { hang, SECOND } from './operator-stage.js';
 import { newStage } from './stage.js';
 
 /** East copies one topic as it is, and re-batches another one. The link and the budget hold both back. */
@@ -38,9 +38,27 @@ describe('the counts of a peer', () => {
     await pass(5 * SECOND);
     expect(counts()).toEqual({ ...before, verbatim: { copies: 11, bytes: 5_001 } });
   });
+
+  it('do not fall while the peer has no sender', async () => {
+    const { east, replication, counts } = await afterCopies();
+    const before = counts();
+    east.store.before = hang;
+    void replication.removePeer('west');
+    expect(east.peerStatus('west')?.state).toBe('absent');
+    expect(counts()).toEqual(before);
+  });
 });
 
 describe('the times for which a peer is held back', () => {
+  it('count the whole wait for the rate of the link if each timer takes three times as long', async () => {
+    const { east, pass, time } = newStage(['east', 'west']);
+    east.create('plain');
+    for (let i = 0; i < 100; i++) east.produce('plain', 'x'.repeat(1_000));
+    east.start({ wait: (ms) => time.wait(3 * ms) }, { west: east.peer('west', { maxBytesPerSecond: 1_000 }) });
+    await pass(30 * SECOND);
+    expect(east.peerStatus('west')?.rateLimitedMs).toBeGreaterThan(28 * SECOND);
+  });
+
   it('count the whole wait for the budget if each timer takes three times as long', async () => {
     const { east, west, pass, time } = newStage(['east', 'west'], { without: ['saveLayout'] });
     east.create('split');

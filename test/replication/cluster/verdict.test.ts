@@ -33,7 +33,7 @@ function verdictAfter({ member, sender, topics, ...cluster }: Changes) {
 describe('the verdict on a replication', () => {
   it.each<[string, Changes]>([
     ['all peers keep up', {}],
-    ['a peer is a minute behind', { sender: { lagMs: 60_000 } }],
+    ['a peer is a minute behind', { sender: { lagMs: 60_000, knownLagMs: 60_000 } }],
     ['a loss is 15 minutes old', { member: { losses: 1, sinceLossMs: 900_000 } }],
     ['a restore of its store is 15 minutes old', { topics: { sinceRestoreMs: 900_000 } }],
     ['an operator has skipped a batch', { member: { skippedBatches: 1 } }],
@@ -85,7 +85,7 @@ describe('the verdict on a replication', () => {
       /a: gone\..*by mistake.*saveGeneration.*the lower one.*raiseGeneration.*save the messages.*deleteTopic/,
     ],
     ['calls fail', { sender: { failing: { count: 2, example: 'no table' } } }, /for 2 topics.*no table/],
-    ['a peer is far behind', { sender: { lagMs: 61_500 } }, /is 61 s behind.*maxBytesPerSecond/],
+    ['a peer is far behind', { sender: { lagMs: 61_500, knownLagMs: 61_500 } }, /is 61 s behind.*maxBytesPerSecond/],
     ['its store was restored', { topics: { sinceRestoreMs: 899_900 } }, /lost its last writes.*sourceRestored/],
     ['a loss is recent', { member: { losses: 1, sinceLossMs: 899_900 } }, /were deleted.*deletableUpTo/],
   ])('is unhealthy, and names the cause, if %s', (_, changes, text) => {
@@ -97,7 +97,7 @@ describe('the verdict on a replication', () => {
     ['a topic waits', { topics: { ...TOPICS, waiting: 1 } }],
     ['calls fail', { failing: { count: 1, example: 'no table' } }],
   ])('does not blame the link for the lag while %s', (_, sender) => {
-    const { problems } = verdictAfter({ sender: { ...sender, lagMs: 61_500 } });
+    const { problems } = verdictAfter({ sender: { ...sender, lagMs: 61_500, knownLagMs: 61_500 } });
     expect(problems.slice(1)).toEqual(['The peer "west" is 61 s behind. First solve the other problems of this peer.']);
   });
 

@@ -326,12 +326,12 @@ describe('the lag', () => {
     });
   });
 
-  it('of a dead peer begins when a read for another peer finds a write', async () => {
+  it('of a dead peer counts from the last look before a write without wake', async () => {
     const { east, west, pass } = await started({ without: ['backlog'] });
     west.isDown = true;
     await pass(10_000);
     east.store.produce('orders', 'a');
     await pass(10_100);
-    expect(east.peerStatus('west')?.lagMs).toBe(10_000);
+    expect(east.peerStatus('west')?.lagMs).toBe(10_100);
   });
 });

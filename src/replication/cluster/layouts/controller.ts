@@ -289,7 +289,7 @@ export class Controller implements TermOwner {
     this.#turns--;
     if (this.#running !== undefined) {
       const { term, differences } = this.#running;
-      differences.compare(shapeOf(term.state.layout), this.shared.peers(), this.shared.options.clock.nowMs);
+      differences.compare(shapeOf(term.state.layout), this.shared.peers(), this.shared.options.clock.elapsedMs);
       this.#wasUsed ||= this.#hasWork;
     } else if (this.#turns === 0 && !this.#isRetryDue) {
       this.shared.onEnd(this.name);

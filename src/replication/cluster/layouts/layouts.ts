@@ -96,7 +96,7 @@ export class Layouts {
       if (difference === undefined) continue;
       counts.divergedTopics++;
       counts.divergedRanges += difference.ranges;
-      counts.lagMs = Math.max(counts.lagMs, this.options.clock.nowMs - difference.sinceMs);
+      counts.lagMs = Math.max(counts.lagMs, this.options.clock.elapsedMs - difference.sinceMs);
     }
     return counts;
   }

@@ -15,6 +15,7 @@ interface Place {
 /** The shared clock. Its waits and calls never resolve after the end. */
 export interface LayoutsClock {
   readonly nowMs: number;
+  readonly elapsedMs: number;
   sleep(ms: number): Promise<void>;
   start(task: () => Promise<unknown>): void;
   call<Value>(name: string, work: () => Promise<Value>, place: Place): Promise<Outcome<Value>>;

@@ -38,9 +38,10 @@ export class ByteRate {
 
   async #waitOneTick(): Promise<void> {
     this.#isWaiting = true;
+    const sinceMs = this.clock.elapsedMs;
     await this.clock.sleep(TICK_MS);
     this.#isWaiting = false;
-    this.limitedMs += TICK_MS;
+    this.limitedMs += this.clock.elapsedMs - sinceMs;
     this.onTick();
   }
 }

@@ -2,7 +2,9 @@
 import type { CallFacts, Tasks } from '../../../modules/tasks/index.js';
 import type { Now, Receive } from '../options.js';
 
-export type LinkClock = Pick<Tasks<unknown, CallFacts>, 'nowMs' | 'isOver' | 'sleep' | 'start'>;
+export type LinkClock = Pick<Tasks<unknown, CallFacts>, 'nowMs' | 'isOver' | 'sleep' | 'start'> & {
+  readonly elapsedMs: number;
+};
 
 /** A peer is `unreachable` after several failed probes in a row, also if only its store fails. */
 export type LinkState = 'starting' | 'connected' | 'unreachable';

@@ -1,9 +1,11 @@
 /** Finds the position after which a peer starts in a segment. */
+
 import { formatSourcePosition, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
-import { checkList, checkObject, refuseArgument } from '../../../modules/errors.js';
+import { refuseArgument } from '../../../modules/errors.js';
 import type { Layout, Segment } from '../../../modules/layout/index.js';
 import { coverTogether } from '../../../modules/ring/index.js';
-import type { ReadLimit, SegmentRead, TopicReads } from '../store.js';
+import { readSegment } from '../records.js';
+import type { ReadLimit, TopicReads } from '../store.js';
 
 const LIMIT: ReadLimit = { maxBatches: 1_000, maxBytes: 4 * 2 ** 20 };
 
@@ -15,7 +17,7 @@ export async function lastPositionOf<Data>(
   if (topic.lastPosition !== undefined) return (await topic.lastPosition(segmentId)) ?? undefined;
   let last: SourcePosition | undefined;
   for (;;) {
-    const result = checked(await topic.read(segmentId, last, LIMIT));
+    const result = await readSegment(topic, segmentId, last, LIMIT);
     const position = result.batches.at(-1)?.position;
     if (position === undefined) return later(last, result.deletedUpTo ?? undefined);
     if (last !== undefined && !isAfter(position, last)) {
@@ -32,9 +34,10 @@ export async function deletedHistoryOf<Data>(
 ): Promise<[Segment, SourcePosition | undefined][]> {
   const history: [Segment, SourcePosition | undefined][] = [];
   for (const segment of layout.segments.values()) {
-    const { batches, deletedUpTo } = checked(
-      await topic.read(segment.segmentId, undefined, { ...LIMIT, maxBatches: 1 }),
-    );
+    const { batches, deletedUpTo } = await readSegment(topic, segment.segmentId, undefined, {
+      ...LIMIT,
+      maxBatches: 1,
+    });
     // A store may delete in any order. A start after `deletedUpTo` would then exclude a batch that exists.
     const isPrefix = batches.every(({ position }) => isAfter(position, deletedUpTo ?? undefined));
     const upTo = isPrefix ? (deletedUpTo ?? undefined) : undefined;
@@ -46,10 +49,4 @@ export async function deletedHistoryOf<Data>(
 function hasPrunedParent({ segments }: Layout, { createdAtEpoch, parentIds, range }: Segment): boolean {
   const ranges = parentIds.flatMap((segmentId) => segments.get(segmentId)?.range ?? []);
   return createdAtEpoch > 0 && !coverTogether(ranges, range);
-}
-
-function checked<Data>(result: SegmentRead<Data>): SegmentRead<Data> {
-  checkObject('the result of read', result);
-  checkList('`batches` in the result of read', result.batches);
-  return result;
 }

@@ -28,7 +28,7 @@ export class GivenPeer<Data> {
     private peer: Peer<Data>,
     onReadiness: () => void,
   ) {
-    this.#waitsSinceMs = context.clock.nowMs;
+    this.#waitsSinceMs = context.clock.elapsedMs;
     this.joining = new Joining(context, record, senders, name, onReadiness);
   }
 
@@ -102,7 +102,7 @@ export class GivenPeer<Data> {
   #stop(): void {
     if (this.#sending === undefined) return;
     this.#sending = undefined;
-    this.#waitsSinceMs = this.context.clock.nowMs;
+    this.#waitsSinceMs = this.context.clock.elapsedMs;
     this.senders.leave(this.name);
   }
 }

@@ -2,7 +2,7 @@
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { nextPosition } from '../../send-queue/index.js';
-import { ONE_BATCH } from '../records.js';
+import { ONE_BATCH, readSegment } from '../records.js';
 import type { TopicReads, TopicWrites } from '../store.js';
 
 const RECENT_BATCHES = { maxBatches: 100, maxBytes: 2 ** 20 };
@@ -16,7 +16,7 @@ export async function checkMarked<Data>(
   append: () => Promise<unknown>,
 ): Promise<void> {
   const end = await likelyEndOf(topic, segmentId, nowMs);
-  const next = async () => (await topic.read(segmentId, end, ONE_BATCH)).batches[0];
+  const next = async () => (await readSegment(topic, segmentId, end, ONE_BATCH)).batches[0];
   const isEnd = (await next()) === undefined;
   await append();
   if (isEnd && (await next())?.isCopy === false) {
@@ -33,6 +33,6 @@ async function likelyEndOf<Data>(
 ): Promise<SourcePosition | undefined> {
   if (topic.lastPosition !== undefined) return (await topic.lastPosition(segmentId)) ?? undefined;
   const recent = nextPosition(undefined, Math.max(0, nowMs - RECENT_MS));
-  const { batches } = await topic.read(segmentId, recent, RECENT_BATCHES);
+  const { batches } = await readSegment(topic, segmentId, recent, RECENT_BATCHES);
   return batches.at(-1)?.position ?? recent;
 }

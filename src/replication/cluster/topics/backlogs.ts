@@ -46,7 +46,7 @@ export class Backlogs<Data, Message extends MessageHashes> {
   }
 
   backlogOf(pair: Pair<Data, Message>, nowMs: number): SegmentBacklog | undefined {
-    if (pair.isUnreadable || !this.canCount()) return undefined;
+    if (pair.isUnreadable || pair.drops.length > 0 || !this.canCount()) return undefined;
     if (pair.lag !== undefined) return this.#countOfLag(pair)?.backlog;
     return isRecent(pair.seenAtMs, nowMs) ? NO_BACKLOG : undefined;
   }
@@ -55,6 +55,7 @@ export class Backlogs<Data, Message extends MessageHashes> {
   sum(nowMs: number): SegmentBacklog | undefined {
     const { lagging, quiet, unreadable } = this.tally;
     if (!this.canCount() || unreadable.size > 0 || !isRecent(quiet.oldest?.atMs ?? nowMs, nowMs)) return undefined;
+    if (this.tally.hasDrops) return undefined;
     let sum = NO_BACKLOG;
     for (const pair of lagging) {
       const part = this.#partOf(pair, nowMs);

@@ -45,6 +45,11 @@ export class PairTally<Data, Message extends MessageHashes> {
     return [this.lagging, this.#failing, ...Object.values(this.#byState)].flatMap((pairs) => [...pairs]);
   }
 
+  /** True if the peer has dropped batches, whose age and number are unknown. */
+  get hasDrops(): boolean {
+    return this.#byState.blocked.values().some(({ drops }) => drops.length > 0);
+  }
+
   take(pair: Pair<Data, Message>): void {
     const { state } = pair;
     include(this.lagging, pair, pair.lag !== undefined);

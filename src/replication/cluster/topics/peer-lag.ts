@@ -32,14 +32,14 @@ export class PeerLag<Data, Message extends MessageHashes> {
   }
 
   ofPair(pair: Pair<Data, Message>, nowMs: number): number | undefined {
-    if (!this.#isKnown(pair)) return undefined;
+    if (!this.#isKnown(pair) || pair.drops.length > 0) return undefined;
     return Math.max(nowMs - pair.seenAtMs, this.#knownLagMsOf(pair, nowMs));
   }
 
   status(nowMs: number): Pick<SenderStatus, 'lagMs' | 'knownLagMs' | 'leastSeenTopic'> {
     const { catalog, poller, tally } = this.sources;
     const { atMs, topic } = this.leastSeen;
-    let isKnown = !catalog.isBlind && !poller.failsOnUnread && tally.unreadable.size === 0;
+    let isKnown = !catalog.isBlind && !poller.failsOnUnread && tally.unreadable.size === 0 && !tally.hasDrops;
     let knownLagMs = 0;
     for (const pair of tally.lagging) {
       if (this.#isKnown(pair)) knownLagMs = Math.max(knownLagMs, this.#knownLagMsOf(pair, nowMs));
