@@ -1,6 +1,7 @@
 /** The format, the transport and the options of `replicateCluster` and its receiver. */
 import type { Caps } from '../../modules/merge-rule/internal.js';
 import type { RebatchBudget, Wait } from '../send-queue/index.js';
+import type { ReceiverStatus } from './receiver-status.js';
 import type { ClusterReportListener } from './status.js';
 
 /** The format of your batches. Only a topic with several segments or buckets needs `decode` and `encode`. */
@@ -27,6 +28,11 @@ export type ClusterResponse = string;
 
 /** Answers the request of another cluster. It rejects only if the request is malformed or is for another cluster. */
 export type Receive<Data> = (request: ClusterRequest<Data>) => Promise<ClusterResponse>;
+
+/** A `Receive` that also says what it has got from each sender. */
+export interface Receiver<Data> extends Receive<Data> {
+  status(): ReceiverStatus;
+}
 
 /** Another cluster, to which this cluster sends the messages of its own producers. */
 export interface Peer<Data> {

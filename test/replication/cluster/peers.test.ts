@@ -14,7 +14,14 @@ describe('the peers of a cluster', () => {
     produce('a', '2');
     await pass(10 * SECOND);
     expect(west.data('a')).toEqual(['1']);
-    expect(east.status()).toEqual({ cluster: 'east', health: 'healthy', problems: [], peers: [] });
+    expect(east.status()).toEqual({
+      cluster: 'east',
+      health: 'healthy',
+      problems: [],
+      peers: [],
+      removedPeers: ['west'],
+      senders: [],
+    });
   });
 
   it.each(['addPeer', 'removePeer'])('a stored peer that is not given holds back deletion until %s', async (way) => {

@@ -63,10 +63,11 @@ export class Route {
 export class StageCluster {
   readonly store: MemoryStore<string>;
   readonly reports: ClusterReport[] = [];
+  /** The process that answers while the replication does not run. */
+  readonly receiver: ClusterReplication<string>['receive'];
   /** While it is true, each request to this cluster fails. */
   isDown = false;
   readonly #routes = new Map<string, Route>();
-  readonly #receiver: ClusterReplication<string>['receive'];
   #running: { readonly replication: ClusterReplication<string>; readonly controller: AbortController } | undefined;
 
   constructor(
@@ -76,7 +77,7 @@ export class StageCluster {
   ) {
     const now = () => stage.time.nowMs;
     this.store = new MemoryStore({ now, ...storeOptions });
-    this.#receiver = createReceiver(this.store, { cluster: name, now });
+    this.receiver = createReceiver(this.store, { cluster: name, now });
   }
 
   get replication(): ClusterReplication<string> {
@@ -85,7 +86,7 @@ export class StageCluster {
   }
 
   receive(request: ClusterRequest<string>) {
-    return (this.#running?.replication.receive ?? this.#receiver)(request);
+    return (this.#running?.replication.receive ?? this.receiver)(request);
   }
 
   to(peer: string): Route {

@@ -26,6 +26,7 @@ function verdictAfter({ member, sender, topics, ...cluster }: Changes) {
     record,
     topics: { hasListed: true, failure: undefined, sinceRestoreMs: undefined, ...topics },
     peers: [peer],
+    twins: [],
     ...cluster,
   });
 }

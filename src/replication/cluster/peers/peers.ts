@@ -28,6 +28,7 @@ export interface PeersStatus {
   readonly isLoaded: boolean;
   readonly failure: string | undefined;
   readonly peers: readonly Membership[];
+  readonly removedPeers: readonly string[];
 }
 
 export class Peers<Data> {
@@ -121,7 +122,7 @@ export class Peers<Data> {
       const { failure: joinFailure, openTopics = [] } = given?.joining ?? {};
       return { name, isGiven: given !== undefined, joinFailure, openTopics, skippedBatches, losses, sinceLossMs };
     });
-    return { isLoaded: state !== undefined, failure, peers };
+    return { isLoaded: state !== undefined, failure, peers, removedPeers: [...(state?.formerPeers ?? [])] };
   }
 
   #knownNames(): string[] {
