@@ -66,6 +66,11 @@ export interface ReplicateClusterOptions<Data, Message> extends ReceiverOptions 
   readonly signal?: { readonly aborted: boolean } | undefined;
   /** With false, this cluster creates no topic on its peers, and a topic waits until the peer has it. Default true. */
   readonly createTopics?: boolean | undefined;
+  /**
+   * The clusters that send to this cluster, and need none of its messages. While any other sender is no peer, the messages of this cluster's
+   * own producers do not become deletable. A name that is also a peer stays a peer. Default: none.
+   */
+  readonly receivesOnlyFrom?: readonly string[] | undefined;
   /** The most segments and buckets that this cluster asks for in one topic. It accepts more from its peers. Default 64 and 16. */
   readonly caps?: Caps | undefined;
   /** A segment pauses while its re-batching has used up this budget, such as a `RateBudget`. Default: no limit. */

@@ -27,6 +27,7 @@ function verdictAfter({ member, sender, topics, ...cluster }: Changes) {
     topics: { hasListed: true, failure: undefined, sinceRestoreMs: undefined, ...topics },
     peers: [peer],
     twins: [],
+    forgotten: { senders: [], hasOwnMessages: undefined },
     ...cluster,
   });
 }

@@ -5,7 +5,16 @@ import type { BlockedBatch } from '../peer-status.js';
 import { checkPeer } from '../settings.js';
 import type { PeersContext, Senders } from './context.js';
 import { GivenPeer } from './given-peer.js';
-import { memberOf, withMember, withoutPeer, withPause } from './state.js';
+import {
+  isNewSender,
+  MAX_SENDERS,
+  memberOf,
+  type OtherSender,
+  withMember,
+  withoutPeer,
+  withPause,
+  withSender,
+} from './state.js';
 import { StateRecord } from './state-record.js';
 
 /** The record is read so often, to find a failover of the store, or a change by another process. */
@@ -35,6 +44,8 @@ export class Peers<Data> {
   readonly #record: StateRecord<Data>;
   readonly #given = new Map<string, GivenPeer<Data>>();
   readonly #lastLossAtMs = new Map<string, number>();
+  /** The senders that have been heard, and are not stored yet. */
+  readonly #newSenders = new Set<string>();
 
   /** `onChange` is called when the results of `names` or `mayDelete` may have changed. */
   constructor(
@@ -77,6 +88,29 @@ export class Peers<Data> {
   /** True if each peer has a sender, so that the senders alone decide what may be deleted. */
   mayDelete(): boolean {
     return this.names()?.every((name) => this.#given.get(name)?.isSending) ?? false;
+  }
+
+  /** The senders that are no peers, and were not removed. */
+  otherSenders(): OtherSender[] {
+    const { state } = this.#record;
+    if (state === undefined) return [];
+    const unstored = [...this.#newSenders].filter((name) => isNewSender(state, name));
+    const all = [...state.otherSenders, ...unstored.map((name) => ({ name, sinceMs: undefined }))];
+    return all.filter(({ name }) => !this.#given.has(name));
+  }
+
+  /** A request of this cluster has arrived. */
+  takeSender(name: string): void {
+    const { clock, settings } = this.context;
+    const { state } = this.#record;
+    if (this.#given.has(name) || (state !== undefined && !isNewSender(state, name))) return;
+    if (this.#newSenders.has(name) || this.#newSenders.size >= MAX_SENDERS) return;
+    this.#newSenders.add(name);
+    clock.start(async () => {
+      const nowMs = settings.now();
+      await this.#record.update((stored) => withSender(stored, name, nowMs));
+      this.#newSenders.delete(name);
+    });
   }
 
   async add(name: string, peer: Peer<Data>): Promise<void> {

@@ -2,7 +2,16 @@
 import { messageOf } from '../../../modules/errors.js';
 import { OVERDUE_MS } from '../../../modules/tasks/index.js';
 import type { PeersContext } from './context.js';
-import { asNextWrite, type ClusterState, emptyState, fateOf, formatState, parseState, writerOf } from './state.js';
+import {
+  asNextWrite,
+  type ClusterState,
+  emptyState,
+  fateOf,
+  formatState,
+  parseState,
+  withSender,
+  writerOf,
+} from './state.js';
 
 /** Returns the same state if nothing changes. If it throws, only its own update rejects. */
 export type Change = (state: ClusterState) => ClusterState;
@@ -74,6 +83,7 @@ export class StateRecord<Data> {
   async #apply(updates: readonly Update[]): Promise<void> {
     const stored = await this.#insist('loadState', () => this.#load());
     let state = this.#newerOf(stored);
+    for (const sender of stored?.notes ?? []) state = withSender(state, sender, this.context.settings.now());
     for (const { change, reject } of updates) {
       try {
         state = change(state);

@@ -4,6 +4,7 @@ import { checkInteger, checkVersion, IsthmusError, isRecord, messageOf, show } f
 const VERSION = 1;
 /** The record must stay small, because each change writes all of it. */
 const MAX_PAUSED_TOPICS = 1_000;
+export const MAX_SENDERS = 1_000;
 /** Only so many processes can write the record at one time without undoing each other's changes. */
 const MAX_WRITERS = 8;
 const NAME = 'the record of loadState';
@@ -28,6 +29,13 @@ export interface Member {
   readonly losses: number;
 }
 
+/** A cluster that sends to this cluster, and is neither a peer nor a former peer. */
+export interface OtherSender {
+  readonly name: string;
+  /** The time of `now` at which the replication has learned of this sender. It is undefined until the sender is stored. */
+  readonly sinceMs: number | undefined;
+}
+
 export interface ClusterState {
   readonly cluster: string;
   /** Rises with each write, so that a process notices when a failover of the store has undone one. */
@@ -37,10 +45,13 @@ export interface ClusterState {
   readonly peers: readonly Member[];
   /** The names that were removed, and have not joined again. */
   readonly formerPeers: readonly string[];
+  readonly otherSenders: readonly OtherSender[];
+  /** The senders that a process with `createReceiver` has added since the last write of the replication. */
+  readonly notes: readonly string[];
 }
 
 export function emptyState(cluster: string): ClusterState {
-  return { cluster, revision: 0, writers: [], peers: [], formerPeers: [] };
+  return { cluster, revision: 0, writers: [], peers: [], formerPeers: [], otherSenders: [], notes: [] };
 }
 
 /** Makes a state the one that a process writes in the place of `stored`. That process is the last of its writers. */
@@ -65,14 +76,34 @@ export function withPeer(state: ClusterState, name: string, startAt: Join['start
   const isRejoin = state.formerPeers.includes(name);
   const join = { id: `${state.revision}-${nowMs}`, startAt, isRejoin };
   const member = { name, join, isPaused: false, pausedTopics: [], skippedBatches: 0, losses: 0 };
-  return { ...state, peers: [...state.peers, member], formerPeers: state.formerPeers.filter((one) => one !== name) };
+  const formerPeers = state.formerPeers.filter((one) => one !== name);
+  return { ...withoutSender(state, name), peers: [...state.peers, member], formerPeers };
 }
 
-/** A second removal changes nothing. Throws for a name that was never a peer. */
+/** A second removal changes nothing. Throws for a name that was never a peer or a sender. */
 export function withoutPeer(state: ClusterState, name: string): ClusterState {
   if (state.formerPeers.includes(name)) return state;
-  const member = knownMember(state, name);
-  return { ...state, peers: state.peers.filter((one) => one !== member), formerPeers: [...state.formerPeers, name] };
+  const member = isOtherSender(state, name) ? undefined : knownMember(state, name);
+  const peers = state.peers.filter((one) => one !== member);
+  return { ...withoutSender(state, name), peers, formerPeers: [...state.formerPeers, name] };
+}
+
+/** True if the record does not have this name, and has room for it. */
+export function isNewSender(state: ClusterState, name: string): boolean {
+  const isKnown = memberOf(state, name) !== undefined || state.formerPeers.includes(name) || isOtherSender(state, name);
+  return !isKnown && state.otherSenders.length < MAX_SENDERS;
+}
+
+export function withSender(state: ClusterState, name: string, sinceMs: number): ClusterState {
+  return isNewSender(state, name) ? { ...state, otherSenders: [...state.otherSenders, { name, sinceMs }] } : state;
+}
+
+function withoutSender(state: ClusterState, name: string): ClusterState {
+  return { ...state, otherSenders: state.otherSenders.filter((one) => one.name !== name) };
+}
+
+function isOtherSender(state: ClusterState, name: string): boolean {
+  return state.otherSenders.some((one) => one.name === name);
 }
 
 /** Changes nothing if the peer has been removed. */
@@ -127,7 +158,9 @@ export function fateOf(
 ): 'kept' | 'overwritten' | 'undone' {
   if (stored === undefined) return 'undone';
   if (firstWrite !== undefined && ignores(stored, firstWrite)) return 'overwritten';
-  return stored.revision >= known.revision ? 'kept' : 'undone';
+  if (stored.revision >= known.revision) return 'kept';
+  // A note has the revision of the record that its process has read.
+  return stored.notes.length > 0 ? 'overwritten' : 'undone';
 }
 
 /** True if `stored` is no older than the first write of a process, and does not build on it. */
@@ -137,8 +170,14 @@ function ignores(stored: ClusterState, firstWrite: ClusterState): boolean {
   return stored.revision > firstWrite.revision && !stored.writers.some((one) => one === writerOf(firstWrite));
 }
 
-export function formatState(state: ClusterState): string {
+/** Leaves out the notes, which the replication takes before each write. */
+export function formatState({ notes: _, ...state }: ClusterState): string {
   return JSON.stringify({ version: VERSION, ...state });
+}
+
+/** Keeps all other fields of the text, also those of a later release. */
+export function withNotes(text: string, notes: readonly string[]): string {
+  return JSON.stringify({ ...parseObject(text), notes });
 }
 
 /** Takes the result of `loadState`. Throws if the record is damaged, has a later version, or belongs to another cluster. */
@@ -153,6 +192,8 @@ export function parseState(text: unknown, cluster: string): ClusterState | undef
     writers: namesOf('writers', json.writers ?? []),
     peers: listOf('peers', json.peers).map(parseMember),
     formerPeers: namesOf('formerPeers', json.formerPeers),
+    otherSenders: listOf('otherSenders', json.otherSenders ?? []).map(parseSender),
+    notes: namesOf('notes', json.notes ?? []),
   }));
 }
 
@@ -201,6 +242,11 @@ function parseMember(json: unknown): Member {
     skippedBatches: checkInteger('skippedBatches', json.skippedBatches),
     losses: checkInteger('losses', json.losses),
   };
+}
+
+function parseSender(json: unknown): OtherSender {
+  if (!isRecord(json)) return refuse('a sender', json, 'an object');
+  return { name: textOf('the name of a sender', json.name), sinceMs: checkInteger('sinceMs', json.sinceMs) };
 }
 
 function parseJoin(json: unknown): Join {
