@@ -1,5 +1,6 @@
 # Alert rules for Prometheus, for a broker that calls `observeCluster` of isthmus/replication.
 # docs/library/replicate-cluster.md says what to do for each alert.
+# The gauges of a removed peer and of an ended replication stay at 0, so no rule may fire for a 0.
 groups:
   - name: isthmus-cluster
     rules:
@@ -43,7 +44,7 @@ groups:
           runbook: *runbook
 
       - alert: IsthmusClusterNotHealthy
-        expr: max by (cluster) (isthmus_cluster_health{state="healthy"}) == 0
+        expr: max by (cluster) (isthmus_cluster_health{state!="healthy"}) == 1
         for: 20m
         labels: { severity: warning }
         annotations:
@@ -52,10 +53,26 @@ groups:
 
       - alert: IsthmusClusterSilent
         expr: >-
-          group by (cluster) (last_over_time(isthmus_cluster_health[1d]))
-          unless group by (cluster) (isthmus_cluster_health)
+          group by (cluster) (max_over_time(isthmus_cluster_health[1d]) == 1)
+          unless group by (cluster) (isthmus_cluster_health == 1)
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.cluster }}: no process reports the replication, so perhaps none sends"
+          runbook: *runbook
+
+      # A load balancer can give all requests to one process, so the newest time of all processes counts, also of those that have ended.
+      # Only the replication knows the removed peers. While no replication runs, its last day counts.
+      - alert: IsthmusSenderSilent
+        expr: >-
+          time() - max by (cluster, remote_cluster) (last_over_time({__name__=~"isthmus_sender_last_heard(_seconds)?"}[1d])) > 60
+          and on (cluster) isthmus_receiver_up == 1
+          unless on (cluster, remote_cluster) (
+            isthmus_peer_removed == 1
+            or (max_over_time(isthmus_peer_removed[1d]) == 1 unless on (cluster) isthmus_cluster_health == 1)
+          )
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.remote_cluster }} -> {{ $labels.cluster }}: the sender is silent, so its new messages do not arrive"
           runbook: *runbook

@@ -1,15 +1,21 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { MetricMeter } from '../../../src/modules/meter.js';
-import { type ClusterReplication, type ObserveClusterOptions, observeCluster } from '../../../src/replication/index.js';
+import { type ObserveClusterOptions, observeCluster } from '../../../src/replication/index.js';
 import { observeReplication, SharedLimit } from '../../../src/supervisor/runtime/index.js';
 import { Time } from '../send-queue/loop/stage.js';
 import { collector } from './collector.js';
 import { operatorStage, SECOND } from './operator-stage.js';
+import { newStage } from './stage.js';
 
 const AT = 'cluster="east",remote_cluster="west"';
+const SENDER = { sender: 'west', lastHeardAtMs: 22_000, silentMs: 0, storedCopies: 23, lastStoredAtMs: 1 };
+const WITH_SENDER = {
+  senders: [{ ...SENDER, refusals: 24, lastRefusal: undefined, hasTwoStores: true }],
+  removedPeers: ['north'],
+};
 
-function observed(replication: ClusterReplication<string>, options?: ObserveClusterOptions) {
+function observed(replication: Parameters<typeof observeCluster<string>>[0], options?: ObserveClusterOptions) {
   const sdk = collector();
   const stop = observeCluster(replication, sdk.meter, options);
   return { ...sdk, stop, lines: async () => (await sdk.scrape()).split('\n') };
@@ -40,7 +46,7 @@ describe('observeCluster', () => {
       ...{ skippedBatches: 12, losses: 13, pinnedSegments: 14, throttledMs: 15_000, rateLimitedMs: 16_000 },
       convergence: { divergedTopics: 17, divergedRanges: 18, lagMs: 19_000, exchanges: 41, failedExchanges: 21 },
     };
-    const { lines } = observed({ ...east, status: () => ({ ...east.status(), peers: [peer] }) });
+    const { lines } = observed({ ...east, status: () => ({ ...east.status(), ...WITH_SENDER, peers: [peer] }) });
     expect((await lines()).filter((line) => !line.endsWith(' 0')).map((line) => line.replace(AT, '*'))).toEqual([
       'isthmus_cluster_health{cluster="east",state="healthy"} 1',
       'isthmus_peer_state{*,state="connected"} 1',
@@ -65,6 +71,12 @@ describe('observeCluster', () => {
       'isthmus_exchange_requests_total{*,result="failure"} 21',
       'isthmus_slow_path_throttled_time_seconds_total{*} 15',
       'isthmus_rate_limit_throttled_time_seconds_total{*} 16',
+      'isthmus_peer_removed{cluster="east",remote_cluster="north"} 1',
+      'isthmus_receiver_up{cluster="east"} 1',
+      'isthmus_sender_last_heard_seconds{*} 22',
+      'isthmus_sender_stored_total{*} 23',
+      'isthmus_sender_refusals_total{*} 24',
+      'isthmus_sender_two_stores{*} 1',
     ]);
   });
 
@@ -125,6 +137,80 @@ describe('observeCluster', () => {
     expect(reads).toBe(1);
   });
 
+  it('reports the senders of createReceiver, and no health', async () => {
+    const { east, west, pass, time } = newStage(['east', 'west']);
+    const { lines } = observed(west.receiver);
+    east.produce(east.create('t').name, 'a');
+    east.start();
+    await pass(5 * SECOND);
+    const heardAtMs = west.receiver.status().senders[0]?.lastHeardAtMs ?? 0;
+    expect(heardAtMs).toBeGreaterThan(time.nowMs - 5 * SECOND);
+    expect((await lines()).map((line) => line.replace('cluster="west",remote_cluster="east"', '*'))).toEqual([
+      'isthmus_receiver_up{cluster="west"} 1',
+      `isthmus_sender_last_heard_seconds{*} ${heardAtMs / 1000}`,
+      'isthmus_sender_stored_total{*} 1',
+      'isthmus_sender_refusals_total{*} 0',
+      'isthmus_sender_two_stores{*} 0',
+    ]);
+  });
+
+  it('ends each gauge of a removed peer with 0, and keeps its counters', async () => {
+    const { start, produce, network, pass, run } = operatorStage();
+    produce('a', 'abc');
+    const east = start();
+    const { lines } = observed(east);
+    await pass(5 * SECOND);
+    network.isDown = true;
+    produce('a', 'waits');
+    await pass(20 * SECOND);
+    expect(await lines()).not.toContain(`isthmus_replication_lag_seconds{${AT}} 0`);
+    await run(east.removePeer('west'));
+    for (let collection = 0; collection < 2; collection++) {
+      expect((await lines()).filter((line) => line.includes(AT) && !line.endsWith(' 0'))).toEqual([
+        `isthmus_replication_entries_total{${AT},path="verbatim"} 1`,
+        `isthmus_replication_bytes_total{${AT},path="verbatim"} 3`,
+        `isthmus_peer_removed{${AT}} 1`,
+      ]);
+    }
+  });
+
+  it.each(['the replication ends', 'the metrics are removed'])('ends each gauge with 0 when %s', async (event) => {
+    const { start, pass } = operatorStage();
+    const east = start();
+    const { lines, stop } = observed(east);
+    await pass(SECOND);
+    expect(await lines()).toContain('isthmus_cluster_health{cluster="east",state="healthy"} 1');
+    if (event === 'the replication ends') east.crash();
+    else stop();
+    await pass(SECOND);
+    for (let collection = 0; collection < 2; collection++) {
+      expect((await lines()).filter((line) => !line.endsWith(' 0'))).toEqual([]);
+    }
+  });
+
+  it('shows the next replication on the same meter from its first collection on', async () => {
+    const { start, pass } = operatorStage();
+    const first = start();
+    const { lines, meter } = observed(first);
+    await pass(SECOND);
+    await lines();
+    first.crash();
+    observeCluster(start(), meter);
+    await pass(SECOND);
+    for (let collection = 0; collection < 2; collection++) {
+      expect(await lines()).toContain('isthmus_cluster_health{cluster="east",state="healthy"} 1');
+    }
+  });
+
+  it('takes its callback from the meter after the last values', async () => {
+    const { lines, stop, meter } = observed(operatorStage().start());
+    const unregister = vi.spyOn(meter, 'removeBatchObservableCallback');
+    await lines();
+    stop();
+    await lines();
+    expect(unregister).toHaveBeenCalledOnce();
+  });
+
   it('refuses swapped arguments', () => {
     const east = operatorStage().start();
     expect(() => observeCluster(collector().meter as never, east as never)).toThrow('replication.status is undefined');
@@ -140,7 +226,9 @@ describe('observeCluster', () => {
 
   it('emits the metrics that the manual lists, and each metric that an alert names', async () => {
     const { start, pass } = operatorStage();
-    const { collect, scrape } = observed(start(), { budget: new SharedLimit({}) });
+    const east = start();
+    const status = () => ({ ...east.status(), ...WITH_SENDER });
+    const { collect, scrape } = observed({ ...east, status }, { budget: new SharedLimit({}) });
     await pass(SECOND);
     const page = readFileSync('docs/library/replicate-cluster.md', 'utf8');
     const listed = Array.from(page.matchAll(/^\| `(isthmus\.\S+)` \| (\w+)/gm), ([, name, kind]) => [name, kind]);

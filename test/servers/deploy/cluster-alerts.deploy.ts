@@ -4,6 +4,7 @@ import { observeCluster, type Peer } from 'isthmus/replication';
 import { it } from 'vitest';
 import { collector } from '../../replication/cluster/collector.js';
 import { fail, MINUTE, operatorStage } from '../../replication/cluster/operator-stage.js';
+import { newStage } from '../../replication/cluster/stage.js';
 import { expectAlerts } from '../../support/promtool.js';
 
 const RULES = 'deploy/cluster-alerts.yaml';
@@ -14,7 +15,7 @@ function monitored(addsUnits = true) {
   let processes = 0;
   let scrape = async () => '';
 
-  /** Each process has its own label `instance`, as in Kubernetes. */
+  /** Each process has its own label `instance`, as in Kubernetes. After `abort`, the process goes on without its replication. */
   function start(peers?: Record<string, Peer<string>>) {
     const [replication, sdk, instance] = [stage.start(peers), collector(), processes++];
     observeCluster(replication, sdk.meter);
@@ -23,7 +24,7 @@ function monitored(addsUnits = true) {
       replication.crash();
       scrape = async () => '';
     };
-    return { ...replication, crash };
+    return { ...replication, crash, abort: replication.crash };
   }
 
   /** Scrapes once a minute, and then expects exactly these alerts. */
@@ -114,4 +115,92 @@ it('IsthmusPeerLostBatches fires for a peer that has joined again, although its 
   await expectAfter(2, []);
   loseBatch();
   await expectAfter(1, ['IsthmusPeerLostBatches']);
+});
+
+it('IsthmusPeerLags ends with the removal of a dead peer', async () => {
+  const { start, network, run, expectAfter } = monitored();
+  network.isDown = true;
+  const east = start();
+  await expectAfter(7, ['IsthmusPeerLags']);
+  await run(east.removePeer('west'));
+  await expectAfter(1, []);
+});
+
+it('only IsthmusClusterSilent fires for a process that outlives its replication', async () => {
+  const { start, network, expectAfter } = monitored();
+  network.isDown = true;
+  const east = start();
+  await expectAfter(1, []);
+  east.abort();
+  await expectAfter(25, ['IsthmusClusterSilent']);
+});
+
+/** East sends to west, whose processes each have their own metrics. */
+function monitoredReceivers(addsUnits = true) {
+  const stage = newStage(['east', 'west']);
+  const { east, west, pass } = stage;
+  const scrapes: string[] = [];
+  const processes = new Map<string, () => Promise<string>>();
+
+  function observe(instance: string, source: Parameters<typeof observeCluster<string>>[0]): void {
+    const { meter, scrape } = collector();
+    observeCluster(source, meter);
+    processes.set(instance, async () => (await scrape(addsUnits)).replaceAll('{', `{instance="${instance}",`));
+  }
+
+  /** The first scrape has the time 0 in promtool, so each scrape comes before its minute. */
+  async function expectAfter(minutes: number, alerts: readonly string[]): Promise<void> {
+    for (let minute = 0; minute < minutes; minute++) {
+      scrapes.push((await Promise.all(Array.from(processes.values(), (scrape) => scrape()))).join('\n'));
+      await pass(MINUTE);
+    }
+    expectAlerts(scrapes, alerts, RULES);
+  }
+  observe('receiver', west.receiver);
+  east.start();
+  return { ...stage, observe, processes, expectAfter };
+}
+
+it.each([true, false])('IsthmusSenderSilent fires while a sender is down (units in names: %s)', async (units) => {
+  const { east, expectAfter } = monitoredReceivers(units);
+  await expectAfter(8, []);
+  east.stop();
+  await expectAfter(5, []);
+  await expectAfter(3, ['IsthmusSenderSilent']);
+  east.start();
+  await expectAfter(2, []);
+});
+
+it('IsthmusSenderSilent takes the newest time of all processes, also of a process that has ended', async () => {
+  const { east, west, observe, processes, expectAfter } = monitoredReceivers();
+  await expectAfter(2, []);
+  observe('first', west.start({}, {}));
+  await expectAfter(10, []);
+  east.stop();
+  processes.clear();
+  observe('second', west.start({}, {}));
+  await expectAfter(8, ['IsthmusSenderSilent']);
+});
+
+it('IsthmusSenderSilent does not fire for a removed peer, also without a replication, until it joins again', async () => {
+  const { east, west, observe, settle, expectAfter } = monitoredReceivers();
+  await expectAfter(2, []);
+  observe('first', west.start());
+  await expectAfter(1, []);
+  await settle(west.replication.removePeer('east'));
+  east.stop();
+  await expectAfter(10, []);
+  west.stop();
+  await expectAfter(10, ['IsthmusClusterSilent']);
+  observe('second', west.start());
+  await expectAfter(8, ['IsthmusSenderSilent']);
+});
+
+it('IsthmusSenderSilent does not blame the sender while the receiving cluster is down', async () => {
+  const { west, observe, processes, expectAfter } = monitoredReceivers();
+  observe('first', west.start({}, {}));
+  await expectAfter(2, []);
+  processes.delete('receiver');
+  west.stop();
+  await expectAfter(10, ['IsthmusClusterSilent']);
 });
