@@ -118,7 +118,7 @@ describe('a running sender', () => {
     east.to('west').before = () => new Promise(() => {});
     await pass(10 * SECOND);
     east.to('west').before = undefined;
-    await pass(20 * SECOND);
+    await pass(30 * SECOND);
     expect(west.receiver.status().senders[0]?.silentMs).toBeLessThanOrEqual(6 * SECOND);
   });
 

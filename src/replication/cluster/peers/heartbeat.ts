@@ -9,8 +9,8 @@ import type { PeersContext, Senders } from './context.js';
 /** The checks of quiet topics come more often, so they need no probes beside them. */
 const QUIET_MS = 5_000;
 const LOOK_EVERY_MS = 1_000;
-/** A probe without a response does not stop the later probes. */
-const PATIENCE_MS = 10_000;
+/** A peer that has not answered the last request is slow, or the request is lost. More probes would only add to the load. */
+const PATIENCE_MS = 30_000;
 
 export interface RunningSenders<Data> extends Senders<Data> {
   readonly peers: ReadonlyMap<string, SenderControls & { readonly isRunning: boolean }>;
@@ -21,21 +21,26 @@ export function withHeartbeats<Data>(
   { clock, settings }: PeersContext<Data>,
 ): Senders<Data> {
   function join(name: string, peer: GuardedPeer<Data>): SenderControls {
-    let sentAtMs = clock.nowMs;
-    const send: GuardedPeer<Data>['send'] = (request) => {
-      sentAtMs = clock.nowMs;
-      return peer.send(request);
+    let last = { sentAtMs: clock.nowMs, quietMs: QUIET_MS };
+    const send: GuardedPeer<Data>['send'] = async (request) => {
+      const sent = { sentAtMs: clock.nowMs, quietMs: PATIENCE_MS };
+      last = sent;
+      try {
+        return await peer.send(request);
+      } finally {
+        sent.quietMs = QUIET_MS;
+      }
     };
-    const probe = async () => send(formatRequest(settings.cluster, name, [{ job: { kind: 'probe' }, batches: [] }]));
+    const probe = () => send(formatRequest(settings.cluster, name, [{ job: { kind: 'probe' }, batches: [] }]));
     const joined = senders.join(name, { ...peer, send });
     clock.start(async () => {
       for (;;) {
         await clock.sleep(LOOK_EVERY_MS);
         const sender = senders.peers.get(name);
         if (sender !== joined) return;
-        if (!sender.isRunning || clock.nowMs - sentAtMs < QUIET_MS) continue;
+        if (!sender.isRunning || clock.nowMs - last.sentAtMs < last.quietMs) continue;
         // The link reports an outage as soon as it has work for the peer.
-        await Promise.race([probe().catch(() => undefined), clock.sleep(PATIENCE_MS)]);
+        probe().catch(() => undefined);
       }
     });
     return joined;
