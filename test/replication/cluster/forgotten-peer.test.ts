@@ -92,6 +92,20 @@ describe('a cluster with own messages and a sender that is not its peer', () => 
     expect(west.reports).toEqual([]);
   });
 
+  it.each([-10, 10])('reports after a minute, although its clock has jumped by %i minutes', async (minutes) => {
+    const { west, time, pass, startWest } = northForgotten();
+    let offsetMs = 10 * MINUTE;
+    west.produce(west.create('orders').name, 'own');
+    startWest({ now: () => time.nowMs + offsetMs });
+    await west.receive(PROBE);
+    await pass(SECOND);
+    offsetMs += minutes * MINUTE;
+    await pass(55 * SECOND);
+    expect(west.codes()).toEqual([]);
+    await pass(10 * SECOND);
+    expect(west.codes()).toEqual(['forgottenPeer']);
+  });
+
   it('keeps them and is never healthy after a restart, although the sender is down', async () => {
     const { west, north, pass, startWest } = await withOwnMessage();
     await pass(MINUTE);

@@ -37,6 +37,8 @@ export class ForgottenPeers<Data> {
   readonly #topics = new Set<string>();
   /** It exists only while a sender is undeclared, so that other clusters pay nothing. */
   #ownMessages: OwnMessages<Data> | undefined;
+  /** When the time for a join ends, for each stored sender. It is a time of the ticks, because `now` can jump. */
+  #joinEndsMs: ReadonlyMap<string, number | undefined> = new Map();
   #reported: ReadonlySet<string> = new Set();
 
   /** Throws for an invalid `receivesOnlyFrom`. */
@@ -73,14 +75,22 @@ export class ForgottenPeers<Data> {
   }
 
   status(): ForgottenStatus {
-    const isOverdue = ({ sinceMs }: OtherSender) =>
-      sinceMs !== undefined && Math.abs(this.options.now() - sinceMs) >= JOIN_MS;
-    const overdue = this.#undeclared().filter(isOverdue);
+    const { nowMs } = this.options.clock;
+    const overdue = this.#undeclared().filter(
+      (sender) => nowMs >= (this.#joinEndOf(sender) ?? Number.POSITIVE_INFINITY),
+    );
     return { senders: overdue.map(({ name }) => name), hasOwnMessages: this.#ownMessages?.exist };
   }
 
   #undeclared(): OtherSender[] {
     return this.options.otherSenders().filter(({ name }) => !this.#declared.has(name));
+  }
+
+  /** A restart does not begin that time again. */
+  #joinEndOf({ name, sinceMs }: OtherSender): number | undefined {
+    if (sinceMs === undefined) return undefined;
+    const { clock, now } = this.options;
+    return this.#joinEndsMs.get(name) ?? clock.nowMs + JOIN_MS - Math.max(0, now() - sinceMs);
   }
 
   #searchOf(topic: TopicId, segmentId: number): Readonly<SegmentSearch> | undefined {
@@ -91,7 +101,9 @@ export class ForgottenPeers<Data> {
 
   #tick(): void {
     const { store, clock } = this.options;
-    if (this.#undeclared().length === 0) {
+    const undeclared = this.#undeclared();
+    this.#joinEndsMs = new Map(undeclared.map((sender) => [sender.name, this.#joinEndOf(sender)]));
+    if (undeclared.length === 0) {
       this.#ownMessages?.close();
       this.#ownMessages = undefined;
       return;
