@@ -49,6 +49,7 @@ export type {
   Now,
   Peer,
   Receive,
+  Receiver,
   ReceiverOptions,
   ReplicateClusterOptions,
 } from './cluster/options.js';
@@ -63,6 +64,7 @@ export type {
   TopicStatus,
 } from './cluster/peer-status.js';
 export { createReceiver } from './cluster/receiver/index.js';
+export type { IncomingRefusal, IncomingStatus, ReceiverStatus } from './cluster/receiver-status.js';
 export { replicateCluster } from './cluster/replicate-cluster.js';
 export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './cluster/replication.js';
 export type { ClusterReport, ClusterReportListener, ClusterStatus } from './cluster/status.js';

@@ -20,6 +20,7 @@ const OPTION_FIELDS = {
   onError: REQUIRED,
   signal: (value) => hasField(value, 'aborted'),
   createTopics: isData,
+  receivesOnlyFrom: Array.isArray,
   caps: (value) => hasField(value, 'maxSegments'),
   budget: (value) => hasField(value, 'acquire'),
   maxRequestBytes: isData,

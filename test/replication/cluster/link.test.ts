@@ -35,7 +35,7 @@ function linked(options: Partial<LinkOptions<string>> = {}) {
   const clock = new Clock({ wait: time.wait, onError: () => {} });
   clock.keepTime();
   const store = new MemoryStore<string>();
-  const receive = createReceiver(store, { cluster: 'west', now: () => time.nowMs });
+  const receive: Receive<string> = createReceiver(store, { cluster: 'west', now: () => time.nowMs });
   const requests: ClusterRequest<string>[] = [];
   const states: string[] = [];
   const reports: unknown[] = [];

@@ -81,7 +81,7 @@ const WAYS = {
     const west = new MemoryStore<Batch>();
     west.create('t', LAYOUT);
     const receive = createReceiver(west, { cluster: 'west', now });
-    const send: typeof receive = async (request) => {
+    const send = async (request: Parameters<typeof receive>[0]) => {
       spoil('transport', request.batches);
       return receive(request);
     };

@@ -44,7 +44,7 @@ describe('the copies at a receiver', () => {
     const job = storeJob('t', copiesOf(['a', 'b', 'c']));
     expect(await ask(job, job)).toEqual([
       { type: 'stored', answers: ['stored'] },
-      { type: 'stored', answers: ['duplicate'] },
+      { type: 'stored', answers: ['duplicate'], lastCopy: '1:2' },
     ]);
     expect(store.batches('t')).toMatchObject(['a', 'b', 'c'].map((data) => ({ data, isCopy: true, origin: 'east' })));
     expect(JSON.parse(store.records('t').get(WINDOW) ?? '')).toEqual({
@@ -126,7 +126,9 @@ describe('the copies at a receiver', () => {
     ]);
     expect(store.data('t')).toEqual(['a', 'b']);
     store.reasonToReject = () => 'all are ugly';
-    expect(await ask(storeJob('t', copiesOf(['a', 'b'])))).toEqual([{ type: 'stored', answers: ['duplicate'] }]);
+    expect(await ask(storeJob('t', copiesOf(['a', 'b'])))).toEqual([
+      { type: 'stored', answers: ['duplicate'], lastCopy: '1:1' },
+    ]);
   });
 
   it.each(['__proto__', 'constructor', '', 'a/b\0\ud800'])('the topic %j is created and takes copies', async (name) => {
@@ -313,7 +315,10 @@ describe('the failures at a receiver', () => {
     await turn();
     expect(store.data('good')).toEqual(['a']);
     time.nowMs += 1_000;
-    expect(await ask(hung, good)).toEqual([busy('has not ended'), { type: 'stored', answers: ['duplicate'] }]);
+    expect(await ask(hung, good)).toEqual([
+      busy('has not ended'),
+      { type: 'stored', answers: ['duplicate'], lastCopy: '1:0' },
+    ]);
     store.before = undefined;
     time.nowMs += 60_000;
     expect(await ask(hung)).toEqual([STORED]);

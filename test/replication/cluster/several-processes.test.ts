@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createLayout } from '../../../src/modules/layout/index.js';
+import type { Receive } from '../../../src/replication/index.js';
 import { createReceiver, replicateCluster } from '../../../src/replication/index.js';
 import { FORMAT, newStage } from './stage.js';
 
@@ -8,7 +9,7 @@ describe('a cluster with several processes', () => {
     const { east, west, pass, settle, time } = newStage(['east', 'west']);
     east.create('orders', createLayout({ buckets: 1, nowMs: 1 }));
     west.start({}, { east: west.peer('east') });
-    let receive = createReceiver(west.store, { cluster: 'west', now: () => time.nowMs });
+    let receive: Receive<string> = createReceiver(west.store, { cluster: 'west', now: () => time.nowMs });
     east.start({}, { west: { send: (request) => receive(request) } });
     await pass(1_000);
     // West would otherwise learn the split from its own exchange.

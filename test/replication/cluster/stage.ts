@@ -6,6 +6,7 @@ import {
   type ClusterRequest,
   createReceiver,
   type Peer,
+  type Receiver,
   type ReplicateClusterOptions,
   replicateCluster,
   type Write,
@@ -64,7 +65,7 @@ export class StageCluster {
   readonly store: MemoryStore<string>;
   readonly reports: ClusterReport[] = [];
   /** The process that answers while the replication does not run. */
-  readonly receiver: ClusterReplication<string>['receive'];
+  readonly receiver: Receiver<string>;
   /** While it is true, each request to this cluster fails. */
   isDown = false;
   readonly #routes = new Map<string, Route>();

@@ -4,6 +4,7 @@ import {
   type ClusterStore,
   createLayout,
   createReceiver,
+  type Receive,
   replicateCluster,
   type TopicWork,
   type TopicWrites,
@@ -141,7 +142,7 @@ export class WideStage {
     }
     const now = () => this.time.nowMs;
     const receive = createReceiver(this.west, { cluster: 'west', now });
-    const send: typeof receive = async (request) =>
+    const send: Receive<string> = async (request) =>
       this.#carry(await receive({ ...request, header: this.#carry(request.header) }));
     const replication = replicateCluster(this.east, { west: { send } }, { ...options, cluster: 'east', now });
     this.#wake = (segmentId) => replication.wake(TOPIC, segmentId);

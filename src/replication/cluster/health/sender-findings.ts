@@ -45,7 +45,8 @@ export function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Me
   if (state !== 'connected') yield unknown(`The peer ${peer} has not answered yet.`);
   else if (topics.starting > 0) {
     yield unknown(`The peer ${peer} has not been compared yet for ${countOf(topics.starting)}.`);
-  } else if (lagMs === undefined) yield unknown(`The lag of the peer ${peer} is not known yet.`);
+  } else if (lagMs === undefined && topics.blocked === 0)
+    yield unknown(`The lag of the peer ${peer} is not known yet.`);
 }
 
 /** Ends the sentence about a lag that no known write explains. */

@@ -22,6 +22,8 @@ export class Gate<Data> {
   failure: string | undefined;
   /** How far the peer was behind with its jobs at the last probe. */
   peerDelayMs = 0;
+  /** The id of another join, which the peer remembers from earlier probes. */
+  earlierJoinId: string | undefined;
   #mode: 'running' | 'paused' | 'closed' = 'running';
   /** The failed probes since the last success. */
   #failures = 0;
@@ -92,7 +94,9 @@ export class Gate<Data> {
     if ('value' in outcome) {
       this.#failures = 0;
       this.failure = undefined;
-      this.peerDelayMs = outcome.value;
+      const { delayMs, earlierJoin } = outcome.value;
+      this.peerDelayMs = delayMs;
+      if (typeof earlierJoin === 'string') this.earlierJoinId = earlierJoin;
       for (const verdict of questions) verdict(true);
       this.#enter('connected');
       this.onOpen();
@@ -105,17 +109,16 @@ export class Gate<Data> {
     await clock.sleep(withJitter(backoffMs(BACKOFF, this.#failures - 1), random));
   }
 
-  /** Returns the delay of the peer. */
-  async #ask(): Promise<Outcome<number>> {
+  async #ask(): Promise<Outcome<Alive>> {
     const outcome = await Promise.race([
-      carry(this.options, [{ job: { kind: 'probe' }, batches: [] }]),
+      carry(this.options, [{ job: { kind: 'probe', join: this.options.joinId }, batches: [] }]),
       this.options.clock.sleep(PROBE_TIMEOUT_MS),
     ]);
     if (outcome === undefined) return { cause: new Error(`send has not answered for ${PROBE_TIMEOUT_MS / 1000} s`) };
     if ('cause' in outcome) return outcome;
     const answer = outcome.value[0] as Alive | Failed;
     if (answer.type === 'failed') return { cause: new Error(`the peer has failed: ${answer.reason}`) };
-    return { value: answer.delayMs };
+    return { value: answer };
   }
 
   #giveUp(cause: unknown): void {

@@ -16,6 +16,8 @@ export interface LinkOptions<Data> {
   /** Counts the batches, and 256 bytes for each copy. A larger batch travels alone. */
   readonly maxRequestBytes: number;
   readonly maxBytesPerSecond?: number | undefined;
+  /** The id of the peer's join at the latest message, which each probe names. */
+  readonly joinId?: string | undefined;
   readonly clock: LinkClock;
   /** It measures a request more exactly than the ticks of the clock, but it can jump or stand still. */
   readonly now: Now;

@@ -56,6 +56,10 @@ export class PeerLink<Data> {
     return this.#gate.failure;
   }
 
+  get earlierJoinId(): string | undefined {
+    return this.#gate.earlierJoinId;
+  }
+
   get isPaused(): boolean {
     return this.#gate.isPaused;
   }

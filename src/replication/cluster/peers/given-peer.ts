@@ -1,4 +1,5 @@
 /** A peer whose transport this process has. It is sent to only while the stored state allows that. */
+
 import { IsthmusError, show } from '../../../modules/errors.js';
 import type { Peer } from '../options.js';
 import type { SenderControls } from '../topics/index.js';
@@ -6,6 +7,7 @@ import type { PeersContext, Senders } from './context.js';
 import { Joining } from './joining.js';
 import { memberOf } from './state.js';
 import type { StateRecord } from './state-record.js';
+import { owedAfter } from './undone-join.js';
 
 interface Sending {
   readonly sender: SenderControls;
@@ -85,10 +87,12 @@ export class GivenPeer<Data> {
       if (request.batches.length > 0) await confirmStarts();
       return peer.send(request);
     };
+    const { latestJoin } = this.joining;
     const sender = this.senders.join(this.name, {
       send: this.joining.excludesBatches ? guardedSend : (request) => peer.send(request),
       maxBytesPerSecond: peer.maxBytesPerSecond,
       waitsSinceMs: this.#waitsSinceMs,
+      join: latestJoin && { id: latestJoin.id, owedAfter: (earlierId) => owedAfter(latestJoin, earlierId) },
       confirmStart: async (topic, hasProgress) => {
         if (!this.joining.guardsStart(topic)) return;
         if (!hasProgress) await confirmStarts();

@@ -52,6 +52,11 @@ export class Joining<Data> {
     return this.#openTopics ?? [];
   }
 
+  /** The join that this process has begun or continued, if it starts at the latest message. */
+  get latestJoin(): Join | undefined {
+    return this.#join?.startAt === 'latest' ? this.#join : undefined;
+  }
+
   /** True if a failover of the store could make a loop send batches that the join has excluded. */
   get excludesBatches(): boolean {
     return this.#starts instanceof StartingPoints;

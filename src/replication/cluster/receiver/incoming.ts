@@ -13,11 +13,18 @@ export class Incoming {
   #lastStoredAtMs: number | undefined;
   #refusals = 0;
   #lastRefusal: IncomingRefusal | undefined;
+  #joins: { readonly last: string; readonly earlier: string | undefined } | undefined;
 
   constructor(readonly sender: string) {}
 
   takeRequest(nowMs: number): void {
     this.#lastHeardAtMs = nowMs;
+  }
+
+  /** Takes the join that a probe names, and returns the join that was named before it. */
+  takeJoin(id: string): string | undefined {
+    if (id !== this.#joins?.last) this.#joins = { last: id, earlier: this.#joins?.last };
+    return this.#joins.earlier;
   }
 
   takeAnswer(job: Job, answer: Answer, nowMs: number): void {

@@ -1,4 +1,5 @@
 /** Sends all topics to one peer. */
+import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT, ReadHabit } from '../../send-queue/internal.js';
 import { PeerLink } from '../link/index.js';
@@ -27,6 +28,10 @@ export type SenderControls = Pick<PeerSender<unknown, MessageHashes>, 'setPaused
 export interface GuardedPeer<Data> extends Peer<Data> {
   /** The elapsed time of the clock since which the peer has waited for this sender, for example because the store was down at the start. */
   readonly waitsSinceMs?: number;
+  /** Its join at the latest message. `owedAfter` gets the id of an earlier join that the peer remembers. */
+  readonly join?:
+    | { readonly id: string; owedAfter(earlierId: string | undefined): SourcePosition | undefined }
+    | undefined;
   /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
   readonly confirmStart?: (topic: string, hasProgress: boolean) => Promise<void>;
 }
@@ -57,7 +62,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   constructor(
     readonly context: Context<Data, Message>,
     readonly name: string,
-    peer: GuardedPeer<Data>,
+    private readonly peer: GuardedPeer<Data>,
     private readonly cluster: Cluster<Data, Message>,
     private readonly earlier: PeerHistory,
   ) {
@@ -70,6 +75,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
       send: (request) => peer.send(request),
       maxRequestBytes: settings.maxRequestBytes,
       maxBytesPerSecond: peer.maxBytesPerSecond,
+      joinId: peer.join?.id,
       clock,
       now: settings.now,
       onState: () => this.#followLink(),
@@ -103,6 +109,10 @@ export class PeerSender<Data, Message extends MessageHashes> {
   /** Otherwise, no loop is open. */
   get isRunning(): boolean {
     return this.link.state === 'connected' && !this.link.isPaused && !this.context.clock.isOver;
+  }
+
+  get owedAfter(): SourcePosition | undefined {
+    return this.peer.join?.owedAfter(this.link.earlierJoinId);
   }
 
   get starts(): number {

@@ -69,6 +69,8 @@ export interface Alive {
   readonly type: 'alive';
   /** The receiver still works on jobs that have arrived so long ago. */
   readonly delayMs: number;
+  /** The join that the sender's probes had named before the join of this probe. */
+  readonly earlierJoin?: string | undefined;
 }
 
 export type Answer =
