@@ -5,12 +5,13 @@ import {
   type ReadLimit,
   type SegmentRead,
   type SourcePosition,
+  type TopicFacts,
   type TopicWrites,
 } from 'isthmus/replication';
 import type { Cluster } from './cluster.js';
 import type { Batch } from './message.js';
 import type { IsWanted } from './read-pages.js';
-import { deletedUpTo, endsAt, newLayout, type TopicWriter } from './topic.js';
+import { deletedUpTo, endsAt, newLayout, type TopicReader, type TopicWriter } from './topic.js';
 
 /** Keeps the records of isthmus apart from the broker's own rows of a topic. */
 const RECORD = 'record/';
@@ -20,7 +21,7 @@ export function clusterStoreOf(cluster: Cluster): ClusterStore<Batch> {
     listTopics: () => cluster.listTopics(),
     listGenerations: () => cluster.listGenerations(),
     topic: (name) => ({
-      facts: () => cluster.topic(name).facts(),
+      facts: () => factsOf(cluster.topic(name)),
       get: (key) => cluster.topic(name).get(RECORD + key),
       async read(segmentId, after, limit) {
         // Most reads find nothing new. One row shows that, so they need no lock.
@@ -41,7 +42,7 @@ export function clusterStoreOf(cluster: Cluster): ClusterStore<Batch> {
 /** One topic within a transaction. */
 function writesOf(topic: TopicWriter): TopicWrites<Batch> {
   return {
-    facts: () => topic.facts(),
+    facts: () => factsOf(topic),
     read: (segmentId, after, limit) => read(topic, segmentId, after, limit),
 
     // isthmus stores the copies and its own records in the same transaction, so that no copy is stored twice.
@@ -60,6 +61,12 @@ function writesOf(topic: TopicWriter): TopicWrites<Batch> {
   };
 }
 
+/** The generation and the layout of a topic, and the present life of the store. */
+async function factsOf(topic: TopicReader): Promise<TopicFacts> {
+  const life = await topic.life();
+  return { ...(await topic.facts()), life };
+}
+
 /** Returns the next batches after a position. */
 async function read(
   topic: TopicWriter,
@@ -69,8 +76,8 @@ async function read(
 ): Promise<SegmentRead<Batch>> {
   const segment = await topic.segment(segmentId);
   const isNew: IsWanted = ({ position }) => after === undefined || comparePositions(position, after) > 0;
-  const batches = (await topic.batches(segmentId, segment, isNew, limit)).map(({ position, origin, batch }) => {
-    return { position, data: batch, stamp: batch.stamp, isCopy: origin !== topic.cluster };
+  const batches = (await topic.batches(segmentId, segment, isNew, limit)).map(({ position, origin, life, batch }) => {
+    return { position, data: batch, stamp: batch.stamp, isCopy: origin !== topic.cluster, life };
   });
   // With `deletedUpTo`, isthmus can name each batch that was deleted before a peer had it.
   return { batches, deletedUpTo: deletedUpTo(segment) };

@@ -2,7 +2,7 @@
 import { closeSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { asBinary, type Database, open } from 'lmdb';
-import { localStore, type Reads, type Store } from './store.js';
+import { localStore, newLife, type Reads, type Store } from './store.js';
 import { encode } from './utf8.js';
 
 export function lmdbStore(folder: string): Store {
@@ -14,9 +14,13 @@ export function lmdbStore(folder: string): Store {
   const db = open<string, string>({ path, noSubdir: false, encoding: 'string', overlappingSync: false });
   flushFolders(path, firstCreated === undefined ? path : dirname(firstCreated));
 
+  // A folder does not show whether it is a copy or a backup. Only one process uses it, so each start can begin a new life.
+  const life = newLife();
+
   const reads: Reads = {
     get: async (key) => decoded(db.getBinaryFast(key)),
     keys: async (prefix) => [...db.getKeys({ start: prefix, end: `${prefix}\u{10ffff}` })],
+    life: async () => life,
   };
   return localStore(reads, (changes) => {
     db.transactionSync(() => {

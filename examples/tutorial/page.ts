@@ -14,6 +14,8 @@ export interface LoggedBatch {
   readonly position: SourcePosition;
   /** The cluster on which the messages were produced. */
   readonly origin: string;
+  /** The life of the store at the write. A copy has none, and neither has a batch from before this broker had lives. */
+  readonly life?: string | undefined;
   readonly batch: Batch;
 }
 
@@ -23,7 +25,15 @@ export interface FilledPages {
   readonly replacesLast: boolean;
 }
 
-type Line = readonly [index: number, position: string, origin: string, min: number, max: number, length: number];
+type Line = readonly [
+  index: number,
+  position: string,
+  origin: string,
+  min: number,
+  max: number,
+  length: number,
+  life?: string | null,
+];
 
 /** Adds the texts of batches to the last page of a segment, and then to new pages. */
 export function fillPages(lastPage: string | undefined, texts: readonly string[]): FilledPages {
@@ -42,8 +52,16 @@ export function fillPages(lastPage: string | undefined, texts: readonly string[]
 }
 
 /** Returns the text to append to a page. */
-export function formatBatch({ index, position, origin, batch: { stamp, payload } }: LoggedBatch): string {
-  const line: Line = [index, formatSourcePosition(position), origin, stamp.min, stamp.max, payload.length];
+export function formatBatch({ index, position, origin, life, batch: { stamp, payload } }: LoggedBatch): string {
+  const line: Line = [
+    index,
+    formatSourcePosition(position),
+    origin,
+    stamp.min,
+    stamp.max,
+    payload.length,
+    life ?? null,
+  ];
   return `${JSON.stringify(line)}\n${payload}`;
 }
 
@@ -52,10 +70,10 @@ export function parsePage(page: string, pageNumber: number): LoggedBatch[] {
   const batches: LoggedBatch[] = [];
   for (let at = 0; at < page.length;) {
     const start = page.indexOf('\n', at) + 1;
-    const [index, position, origin, min, max, length]: Line = JSON.parse(page.slice(at, start));
+    const [index, position, origin, min, max, length, life]: Line = JSON.parse(page.slice(at, start));
     at = start + length;
     const batch = { stamp: { min, max }, payload: page.slice(start, at) };
-    batches.push({ index, position: parseSourcePosition(position), origin, batch });
+    batches.push({ index, position: parseSourcePosition(position), origin, life: life ?? undefined, batch });
   }
   return batches;
 }

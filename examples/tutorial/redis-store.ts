@@ -1,7 +1,7 @@
 /** A store in one hash of Redis or Valkey, which several processes can share. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
-import { type Changes, collecting, inTurns, type Reads, type Store, type Transaction } from './store.js';
+import { type Changes, collecting, inTurns, newLife, type Reads, type Store, type Transaction } from './store.js';
 
 /** Sends one command with your client, and returns its reply. It must have a timeout. */
 export type Call = <Reply>(command: readonly string[]) => Promise<Reply>;
@@ -13,7 +13,7 @@ const LOCK_RETRY_MS = 2;
 /** The field of the hash that has the version. No row has an empty key. */
 const VERSION = '';
 
-// Each script gets the hash and the lock as KEYS, and the owner of the lock as its first argument.
+// Each script gets the hash, the lock and the lives as KEYS, and the owner of the lock as its first argument.
 
 /** Takes or renews the lock, and reads one field. Returns 0 if another process has the lock. */
 const LOCK_AND_GET = `
@@ -32,18 +32,28 @@ const COMMIT = `
   return 1`;
 
 /**
+ * Returns the life. Redis takes a new replication id at each start and each promotion, and the first process that finds a new id stores
+ * a life for it. If you restore or copy the hash within one running server, delete the key of the lives before the first write.
+ */
+const LIFE = `
+  local id = string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)')
+  redis.call('HSETNX', KEYS[3], id, ARGV[2])
+  return redis.call('HGET', KEYS[3], id)`;
+
+/**
  * A lock makes the transactions of all processes take turns. Without it, each write would restart a long read, and a backlog would never
  * be copied. A lock can expire, and a failover can lose it, so each commit also checks that the version of the rows is unchanged.
  */
 export function redisStore(call: Call, hash: string): Store {
   const owner = randomUUID();
   const script = <Reply>(text: string, values: readonly string[]) =>
-    call<Reply>(['EVAL', text, '2', hash, `{${hash}}:lock`, owner, ...values]);
+    call<Reply>(['EVAL', text, '3', hash, `{${hash}}:lock`, `{${hash}}:lives`, owner, ...values]);
 
   const reads: Reads = {
     get: async (key) => (await call<string | null>(['HGET', hash, key])) ?? undefined,
     keys: async (prefix) =>
       (await call<string[]>(['HKEYS', hash])).filter((key) => key !== VERSION && key.startsWith(prefix)),
+    life: () => script<string>(LIFE, [newLife()]),
   };
 
   async function lockAndGet(key: string): Promise<string | undefined> {

@@ -7,7 +7,7 @@ import {
   openClusterBroker,
 } from 'isthmus/testing';
 import { acknowledge, consume, countBatches, createTopic, deleteTopic, produce } from './clients.js';
-import { type Cluster, openCluster } from './cluster.js';
+import { Cluster, openCluster } from './cluster.js';
 import { clusterStoreOf } from './cluster-store.js';
 import type { Batch } from './message.js';
 import { replicate } from './replicate.js';
@@ -17,19 +17,20 @@ import { memoryStore, type Store } from './store.js';
 /** What one cluster can ask of another. */
 type Requests = ClusterRequests<Batch>;
 
-/** One cluster on an empty store. */
-export function setupOn(name: string, store: Store): BrokerSetup<Requests> {
+/** One cluster on an empty store. If several processes can share your store, give `secondStore`: the same rows, opened again. */
+export function setupOn(name: string, store: Store, secondStore?: Store): BrokerSetup<Requests> {
   let step: () => Promise<void> | undefined = () => undefined;
   const intercepted = withSteps(store, () => step());
+  const second = secondStore && new Cluster(name, secondStore);
   return {
-    open: async (process) => open(await openCluster(name, intercepted), process),
+    open: async (process) => open(await openCluster(name, intercepted), process, second),
     intercept(given) {
       step = given;
     },
   };
 }
 
-function open(cluster: Cluster, process: BrokerProcess<Requests>): Promise<OpenBroker<Requests>> {
+function open(cluster: Cluster, process: BrokerProcess<Requests>, second?: Cluster): Promise<OpenBroker<Requests>> {
   const { peers, wait, onError, signal } = process;
   const senders = Object.fromEntries([...peers].map(([name, peer]) => [name, { send: peer.receive }]));
   // Without a lag to wait for, a segment can be pruned as soon as it is replicated.
@@ -37,6 +38,7 @@ function open(cluster: Cluster, process: BrokerProcess<Requests>): Promise<OpenB
   return openClusterBroker({
     replication,
     store: clusterStoreOf(cluster),
+    secondStore: second && clusterStoreOf(second),
     createTopic: (topic) => createTopic(cluster, topic),
     deleteTopic: (topic) => deleteTopic(cluster, topic),
     produce: (topic, messages) => produce(cluster, topic, messages),
@@ -76,12 +78,14 @@ function withSteps(store: Store, step: () => Promise<void> | undefined): Store {
   return {
     get: (key) => statement(() => store.get(key)),
     keys: (prefix) => statement(() => store.keys(prefix)),
+    life: () => store.life(),
     transaction: (work) =>
       statement(() =>
         store.transaction(async (rows) => {
           const result = await work({
             get: (key) => statement(() => rows.get(key)),
             keys: (prefix) => statement(() => rows.keys(prefix)),
+            life: () => rows.life(),
             put: (key, text) => statement(() => rows.put(key, text)),
             remove: (key) => statement(() => rows.remove(key)),
           });
@@ -95,18 +99,6 @@ function withSteps(store: Store, step: () => Promise<void> | undefined): Store {
 
 /** One cluster in memory, with backups. */
 export function setupInMemory(cluster: string): BrokerSetup<Requests> {
-  const rows = new Map<string, string>();
-  const store = memoryStore(rows);
-  return {
-    ...setupOn(cluster, store),
-    backUp() {
-      const backup = new Map(rows);
-      // No transaction may see rows from both before and after the failover.
-      return () =>
-        store.transaction(async () => {
-          rows.clear();
-          for (const [key, text] of backup) rows.set(key, text);
-        });
-    },
-  };
+  const store = memoryStore();
+  return { ...setupOn(cluster, store), backUp: store.backUp };
 }

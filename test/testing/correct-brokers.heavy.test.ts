@@ -24,7 +24,7 @@ it('testBroker passes the broker of 0.11.0 without backups', TIMEOUT, async () =
   expect(await verdictOn(await released(), OPTIONS)).toBe('accepted');
 });
 
-it.each<[string, (cluster: string, store: Store) => BrokerSetup<object>]>([
+it.each<[string, (cluster: string, store: Store, secondStore: Store) => BrokerSetup<object>]>([
   ["the tutorial's broker", setupOn],
   ['the broker for one topic', oneTopicOn],
 ])('testBroker passes %s on Redis', TIMEOUT, async (_, setup) => {
@@ -32,13 +32,16 @@ it.each<[string, (cluster: string, store: Store) => BrokerSetup<object>]>([
   onTestFinished(kill);
   const onRedis = (cluster: string) => {
     const [hash, backup] = [randomUUID(), randomUUID()];
+    const lives = `{${hash}}:lives`;
     return {
-      ...setup(cluster, redisStore(call, hash)),
+      ...setup(cluster, redisStore(call, hash), redisStore(call, hash)),
       async backUp() {
         await call(['COPY', hash, backup]);
-        return () => call<void>(['RENAME', backup, hash]);
+        // The server stays the same, so the restore must end the life.
+        const restore = "redis.call('RENAME', KEYS[1], KEYS[2]) redis.call('DEL', KEYS[3])";
+        return () => call<void>(['EVAL', restore, 3, backup, hash, lives]);
       },
-      teardown: () => call<void>(['DEL', hash, backup]),
+      teardown: () => call<void>(['DEL', hash, backup, lives]),
       patienceMs: 2_000,
     };
   };

@@ -6,10 +6,10 @@ import { connectPair, consumedText, messagesFor, newHost, until } from './helper
 
 console.log('4. Fail over');
 
-const eastRows = new Map<string, string>();
-const westRows = new Map<string, string>();
-const east = await openCluster('east', memoryStore(eastRows));
-const west = await openCluster('west', memoryStore(westRows));
+const eastStore = memoryStore();
+const westStore = memoryStore();
+const east = await openCluster('east', eastStore);
+const west = await openCluster('west', westStore);
 await createTopic(east, 'orders');
 
 // The text of a report has positions, which differ in each run. So this step prints only its code.
@@ -22,16 +22,18 @@ const { onEast } = connectPair(host, east, west);
 await order('ordered');
 
 // West loses a copy. isthmus finds that at the next copy, or at its next check of an idle topic, and sends the copy again.
-const westReplica = new Map(westRows);
+const failOverWest = westStore.backUp();
 await order('paid');
-failOver('west', westRows, westReplica);
+console.log('west fails over');
+await failOverWest();
 await order('packed');
 console.log(await consumedText(west, 'orders'));
 
-// East loses a message that west has. The next message gets its index, but a later position, so it is no duplicate.
-const eastReplica = new Map(eastRows);
+// East loses a message that west has. The next message gets its index, but a new life and a later position, so it is no duplicate.
+const failOverEast = eastStore.backUp();
 await order('shipped');
-failOver('east', eastRows, eastReplica);
+console.log('east fails over');
+await failOverEast();
 await order('delivered');
 // The search for the lost message runs beside the copies, so its report can come later.
 await until(() => codes.includes('sourceRestored'));
@@ -42,10 +44,4 @@ async function order(value: string): Promise<void> {
   await host.wait(200);
   await produce(east, 'orders', messagesFor(['anna'], value));
   await onEast.untilAllCopied();
-}
-
-function failOver(cluster: string, rows: Map<string, string>, replica: ReadonlyMap<string, string>): void {
-  console.log(`${cluster} fails over`);
-  rows.clear();
-  for (const [key, text] of replica) rows.set(key, text);
 }

@@ -27,6 +27,8 @@ export interface ClusterBroker<Data> {
   readonly replication: ClusterReplication<Data>;
   /** The store that `replication` has. */
   readonly store: ClusterStore<Data>;
+  /** The same store, opened again as a second process would open it. Leave it out if only one process at a time uses your store. */
+  readonly secondStore?: ClusterStore<Data> | undefined;
   /** Does nothing if the topic exists, because a peer may have created it. */
   createTopic(topic: string): unknown;
   /** Deletes the topic on this cluster. Leave it out if your broker never deletes a topic. */
@@ -77,6 +79,7 @@ export async function openClusterBroker<Data>(broker: ClusterBroker<Data>): Prom
       produce,
       consume: (topic) => consume(broker, topic),
     },
+    stores: { topic: MAIN_TOPIC, first: store, second: broker.secondStore },
     close: () => broker.close?.(),
   };
 }
@@ -84,6 +87,7 @@ export async function openClusterBroker<Data>(broker: ClusterBroker<Data>): Prom
 function checkClusterBroker<Data>(broker: ClusterBroker<Data>): void {
   checkObject('the broker', broker);
   for (const name of ['replication', 'store'] as const) checkObject(`\`${name}\` of the broker`, broker[name]);
+  if (broker.secondStore !== undefined) checkObject('`secondStore` of the broker', broker.secondStore);
   for (const name of ['createTopic', 'produce', 'consume'] as const) {
     checkFunction(`\`${name}\` of the broker`, broker[name]);
   }

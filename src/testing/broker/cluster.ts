@@ -4,7 +4,14 @@ import type { Shape } from '../../modules/join-lattice/index.js';
 import { type ClusterName, othersOf } from './history.js';
 import type { HistoryPace } from './history-pace.js';
 import type { BrokerJudge, Place, Producer } from './judge.js';
-import { type BrokerProcess, type BrokerSetup, type BrokerTopics, checkBroker, type OpenBroker } from './setup.js';
+import {
+  type BrokerProcess,
+  type BrokerSetup,
+  type BrokerStores,
+  type BrokerTopics,
+  checkBroker,
+  type OpenBroker,
+} from './setup.js';
 import { Injected, StoreFaults } from './store-faults.js';
 
 /** Sends a request to another cluster. */
@@ -50,6 +57,10 @@ export class BrokerCluster {
 
   get topics(): BrokerTopics | undefined {
     return this.broker?.topics;
+  }
+
+  get stores(): BrokerStores | undefined {
+    return this.broker?.stores;
   }
 
   async open(): Promise<void> {

@@ -87,7 +87,7 @@ export function shapeOfForm({ boundaries, buckets }: Form): Shape {
   return { cells };
 }
 
-/** The optional functions of a setup and of its broker. */
+/** The optional parts of a setup, of its broker and of its store. */
 export type Hook =
   | 'reshape'
   | 'prune'
@@ -97,7 +97,9 @@ export type Hook =
   | 'intercept'
   | 'interceptDecode'
   | 'backUp'
-  | 'pauseReplica';
+  | 'pauseReplica'
+  | 'life'
+  | 'secondStore';
 
 /** What a run without faults has shown about a broker. */
 export interface Habits {

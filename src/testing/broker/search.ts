@@ -4,6 +4,7 @@ import { isInvalidSetup, type Search, type Shrinking } from '../histories/search
 import { check } from '../suite/index.js';
 import { historyOf } from './courses.js';
 import { CLUSTERS, type ClusterName, type Habits, type History, type Hook, KEYS, type Step } from './history.js';
+import { checkLives, lackingOfLives } from './lives.js';
 import { type BrokerFactory, type BrokerSetup, type BrokerTopics, checkSetup } from './setup.js';
 import { describeHistory, RULES } from './words.js';
 import { BrokerWorld } from './world.js';
@@ -23,6 +24,7 @@ export async function searchOn(
 ): Promise<{ search: Search<History>; lacking: readonly Hook[] }> {
   const habits = await survey(setup);
   const { lacking } = habits;
+  if (!lacking.includes('life')) await tryLives(setup, habits);
   await tryLargeMessages(setup, habits);
   if (!lacking.includes('expire')) await tryHarmlessRetention(setup, habits);
   const search: Search<History> = {
@@ -95,6 +97,7 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits> {
         ...(['reshape', 'prune', 'expire'] as const).filter((hook) => !east.has(hook)),
         ...lackingOfTopics(east.topics),
         ...(['intercept', 'interceptDecode', 'backUp', 'pauseReplica'] as const).filter((hook) => !east.setup[hook]),
+        ...(await lackingOfLives(east)),
       ],
     };
   });
@@ -105,6 +108,12 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits> {
 function lackingOfTopics(topics: BrokerTopics | undefined): Hook[] {
   if (topics === undefined) return ['topics'];
   return topics.delete === undefined ? ['deleteTopic'] : [];
+}
+
+/** A wrong life loses messages only together with a clone or a wrong clock, which no history has. So the test looks at the store itself. */
+async function tryLives(setup: BrokerFactory<object>, habits: Habits): Promise<void> {
+  const outcome = await inWorld(setup, habits, false, checkLives);
+  if ('error' in outcome) throw outcome.error;
 }
 
 /** What `produce` accepts must also arrive. The histories have only small messages, which keeps them fast. */

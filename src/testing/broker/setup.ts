@@ -2,6 +2,7 @@
 import { checkFunction, checkObject } from '../../modules/errors.js';
 import type { Shape } from '../../modules/join-lattice/index.js';
 import type { Cell } from '../../modules/layout/index.js';
+import type { ClusterStore } from '../../replication/index.js';
 import type { BackUpSetup, StepSetup } from '../steps.js';
 import type { SuiteSetup } from '../suite/index.js';
 
@@ -76,8 +77,19 @@ export interface OpenBroker<Requests extends object> {
   expire?(): unknown;
   /** For a broker with several topics. `backlog`, `prune` and `expire` must then cover all topics. */
   readonly topics?: BrokerTopics;
+  /** @internal Only a broker on `replicateCluster` shows its store. */
+  readonly stores?: BrokerStores;
   /** Releases files, connections and locks, after the signal has aborted. It must not flush. */
   close?(): unknown;
+}
+
+/** The store of a broker, in which the test checks the life. */
+export interface BrokerStores {
+  /** The topic of `produce`. */
+  readonly topic: string;
+  readonly first: ClusterStore<unknown>;
+  /** The same store, as another process has it. */
+  readonly second: ClusterStore<unknown> | undefined;
 }
 
 /** The topics beside the first one. The test chooses their names, and no fault of the store strikes these calls. */

@@ -1,62 +1,19 @@
 /** Runs the store of "The store on PostgreSQL" in docs/library/replicate-cluster.md, as a user would paste it. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { setTimeout as wait } from 'node:timers/promises';
-import {
-  type ClusterReport,
-  type ClusterStore,
-  deleteTopic,
-  formatSourcePosition,
-  replicateCluster,
-  type SourcePosition,
-  type TopicId,
-  type Write,
-} from 'isthmus/replication';
-import pg from 'pg';
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { deleteTopic, formatSourcePosition } from 'isthmus/replication';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { type PostgresServer, startPostgres } from '../../../scripts/postgres/server.js';
-import { CLUSTER_STORE, CLUSTER_TABLES } from './manual-sql.js';
+import { manual, PATIENCE, startCluster } from './manual-cluster.js';
+import { newDatabase } from './manual-databases.js';
 
-const PATIENCE = { timeout: 60_000 };
-
-let manual: {
-  postgresStore(pool: pg.Pool): ClusterStore<string>;
-  produce(pool: pg.Pool, name: string, data: string): Promise<Write>;
-  deleteBatches(pool: pg.Pool, topic: TopicId, upTo: SourcePosition): Promise<void>;
-};
 let server: PostgresServer;
-let schemas = 0;
 
 beforeAll(async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'isthmus-manual-store-'));
-  writeFileSync(join(folder, 'store.ts'), CLUSTER_STORE);
-  manual = await import(join(folder, 'store.ts'));
-  rmSync(folder, { recursive: true });
   server = await startPostgres({ fsync: 'off' });
 });
 afterAll(() => server?.stop());
 
 async function cluster(name: string) {
-  const schema = `cluster_${schemas++}`;
-  const pool = new pg.Pool({ connectionString: server.url, options: `-c search_path=${schema}` });
-  await pool.query(`CREATE SCHEMA ${schema}; ${CLUSTER_TABLES}`);
-  const [stop, store, reports] = [new AbortController(), manual.postgresStore(pool), [] as ClusterReport[]];
-  const host = { wait, now: Date.now, onError: (report: ClusterReport) => reports.push(report), signal: stop.signal };
-  const format = { sizeOf: (data: string) => data.length };
-  const replication = replicateCluster(store, {}, { ...host, cluster: name, format, maxReplicaLagMs: 0 });
-  onTestFinished(async () => {
-    stop.abort();
-    await replication.done;
-    await pool.end();
-  });
-  async function data(topic: string): Promise<string[]> {
-    const { rows } = await pool.query('SELECT data FROM batches WHERE topic = $1 ORDER BY ledger_id, entry_id', [
-      topic,
-    ]);
-    return rows.map((row) => row.data);
-  }
-  return { pool, store, replication, reports, data, produce: manual.produce.bind(undefined, pool) };
+  return startCluster(name, await newDatabase(server));
 }
 
 async function twoClusters() {
@@ -108,7 +65,7 @@ it('a cluster that joins learns the generation of a deleted topic, and can creat
   await east.produce('orders', 'old');
   await deleteTopic(east.store, 'orders');
   await west.replication.addPeer('east', { send: east.replication.receive });
-  const learned = { exists: false, generation: 1 };
+  const learned = { exists: false, generation: 1, life: expect.any(String) };
   await vi.waitFor(async () => expect(await west.store.topic('orders').facts()).toEqual(learned), PATIENCE);
   await west.replication.untilCopied(await west.produce('orders', 'new'));
   expect(await east.data('orders')).toEqual(['new']);

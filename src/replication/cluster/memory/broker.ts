@@ -19,7 +19,7 @@ import type { TopicInMemory } from './topic.js';
 
 /** The options of a `MemoryBroker`. */
 export interface MemoryBrokerOptions {
-  /** Batches get their positions from it, and segments their creation time. */
+  /** Batches get their positions from it, segments their creation time, and the store its life. */
   readonly now: Now;
 }
 

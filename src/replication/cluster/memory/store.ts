@@ -4,16 +4,30 @@ import type { ClusterStore, TopicReads } from '../store.js';
 import type { MemoryBatch } from './format.js';
 import { TopicInMemory } from './topic.js';
 
+let storesInProcess = 0;
+
+/**
+ * A store in memory cannot be copied or restored, so it has one life. The time tells it from the stores of other processes, also of
+ * earlier ones, and the count from the other stores of this process.
+ */
+function newLife(now: Now): string {
+  storesInProcess++;
+  return `${Math.trunc(now())}-${storesInProcess}`;
+}
+
 export class StoreInMemory implements ClusterStore<MemoryBatch> {
   readonly #topics = new Map<string, TopicInMemory>();
+  readonly #life: string;
   #state: string | undefined;
   #lastTurn: Promise<unknown> = Promise.resolve();
 
-  constructor(private readonly now: Now) {}
+  constructor(private readonly now: Now) {
+    this.#life = newLife(now);
+  }
 
   /** The topic as its last transaction has left it. */
   committed(name: string): TopicInMemory {
-    return this.#topics.get(name) ?? new TopicInMemory(this.now);
+    return this.#topics.get(name) ?? new TopicInMemory(this.now, this.#life);
   }
 
   async listTopics(): Promise<string[]> {

@@ -17,7 +17,10 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
   #logs = new Map<number, Log>();
   #records = new Map<string, string>();
 
-  constructor(private readonly now: Now) {}
+  constructor(
+    private readonly now: Now,
+    private readonly life: string,
+  ) {}
 
   /** Undefined if the topic does not exist. */
   get layout(): Layout | undefined {
@@ -26,7 +29,7 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
 
   /** Returns a copy for a transaction to change. */
   draft(): TopicInMemory {
-    const draft = new TopicInMemory(this.now);
+    const draft = new TopicInMemory(this.now, this.life);
     draft.#facts = this.#facts;
     draft.#logs = new Map(this.#logs);
     draft.#records = new Map(this.#records);
@@ -42,14 +45,16 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
     const { list, length } = this.#logOf(segmentId);
     // This removes the batches of a transaction that has thrown.
     list.length = length;
+    const life = isCopy ? undefined : this.life;
     for (const data of batches) {
-      list.push({ position: nextPosition(list.at(-1)?.position, this.now()), data, isCopy, stamp: stampOf(data) });
+      const position = nextPosition(list.at(-1)?.position, this.now());
+      list.push({ position, data, isCopy, life, stamp: stampOf(data) });
     }
     this.#logs.set(segmentId, { list, length: list.length });
   }
 
   async facts(): Promise<TopicFacts> {
-    return this.#facts;
+    return { ...this.#facts, life: this.life };
   }
 
   async read(

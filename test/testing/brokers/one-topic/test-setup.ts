@@ -86,12 +86,14 @@ function withSteps(store: Store, step: () => Promise<void> | undefined): Store {
   return {
     get: (key) => statement(() => store.get(key)),
     keys: (prefix) => statement(() => store.keys(prefix)),
+    life: () => store.life(),
     transaction: (work) =>
       statement(() =>
         store.transaction(async (rows) => {
           const result = await work({
             get: (key) => statement(() => rows.get(key)),
             keys: (prefix) => statement(() => rows.keys(prefix)),
+            life: () => rows.life(),
             put: (key, text) => statement(() => rows.put(key, text)),
             remove: (key) => statement(() => rows.remove(key)),
           });
