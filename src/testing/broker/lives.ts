@@ -39,12 +39,16 @@ const RULES = {
 
 const LIMIT = { maxBatches: 256, maxBytes: 1_000_000 };
 
-/** Call it after a write, because a store may take its life with the first write. */
-export async function lackingOfLives(cluster: BrokerCluster): Promise<Hook[]> {
+/**
+ * Returns what the broker lacks for `checkLives`. Call it after a write, because a store may take its life with the first write. Call it
+ * before a wait for the copies, because a sender that sees two lives at once never catches up.
+ */
+export async function surveyLives(cluster: BrokerCluster): Promise<Hook[]> {
   const { stores } = cluster;
   if (stores === undefined) return [];
-  const life = await cluster.spared('facts', () => lifeOf(stores.first.topic(stores.topic)));
+  const life = await cluster.spared('store', () => lifeOf(stores.first.topic(stores.topic)));
   if (life === undefined) return ['life'];
+  await cluster.spared('store', () => checkShared(stores, 'after a write'));
   return stores.second === undefined ? ['secondStore'] : [];
 }
 

@@ -4,7 +4,7 @@ import { isInvalidSetup, type Search, type Shrinking } from '../histories/search
 import { check } from '../suite/index.js';
 import { historyOf } from './courses.js';
 import { CLUSTERS, type ClusterName, type Habits, type History, type Hook, KEYS, type Step } from './history.js';
-import { checkLives, lackingOfLives } from './lives.js';
+import { checkLives, surveyLives } from './lives.js';
 import { type BrokerFactory, type BrokerSetup, type BrokerTopics, checkSetup } from './setup.js';
 import { describeHistory, RULES } from './words.js';
 import { BrokerWorld } from './world.js';
@@ -79,6 +79,7 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits> {
     const { pace, clusters } = world;
     const { east } = clusters;
     for (const cluster of CLUSTERS) await clusters[cluster].produce(KEYS);
+    const lackingOfLives = await surveyLives(east);
     await world.catchUp();
 
     // Now the senders know their destinations, so most of the next requests carry copies.
@@ -97,7 +98,7 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits> {
         ...(['reshape', 'prune', 'expire'] as const).filter((hook) => !east.has(hook)),
         ...lackingOfTopics(east.topics),
         ...(['intercept', 'interceptDecode', 'backUp', 'pauseReplica'] as const).filter((hook) => !east.setup[hook]),
-        ...(await lackingOfLives(east)),
+        ...lackingOfLives,
       ],
     };
   });

@@ -153,5 +153,9 @@ it('facts writes nothing once the life is stored', async () => {
   const url = await newDatabase(server);
   const life = await write(url);
   await query(url, `ALTER DATABASE ${databaseOf(url)} SET default_transaction_read_only = on`);
-  expect(await manual.postgresStore(poolAt(url)).topic('orders').facts()).toEqual({ exists: true, generation: 0, life });
+  expect(await manual.postgresStore(poolAt(url)).topic('orders').facts()).toEqual({
+    exists: true,
+    generation: 0,
+    life,
+  });
 });
