@@ -18,6 +18,9 @@ const TICK_MS = { withWait: 25, withOwnTimers: 2 };
  */
 const LARGE = { padding: '€'.repeat(40_000), size: '120 kB' };
 
+/** A sender stores its progress within a second of a copy. */
+const PROGRESS_STORED = { ticks: 10, tickMs: 250 };
+
 /** `lacking` has the names of the missing hooks. Rejects if the broker fails without any fault. */
 export async function searchOn(
   setup: BrokerFactory<object>,
@@ -139,6 +142,9 @@ async function tryHarmlessRetention(setup: BrokerFactory<object>, habits: Habits
     const step = { cluster: 'east', peer: 'west', pause: 'none' } as const;
     await east.produce(KEYS);
     await world.catchUp();
+    // A restart may begin a new life. Only the stored progress then proves the copies, so the sender needs the time to store it.
+    const hasLife = east.stores !== undefined && !habits.lacking.includes('life');
+    for (let i = 0; hasLife && i < PROGRESS_STORED.ticks; i++) await world.pace.tick(PROGRESS_STORED.tickMs);
     // After its restart, the loop must read the second write, which west lacks, from the store.
     await world.follow([
       { ...step, type: 'cut' },
