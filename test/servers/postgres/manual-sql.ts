@@ -23,6 +23,10 @@ export const READ_BATCHES = blockOf('tutorial.md', 'ORDER BY ledger_id');
 export const DEBEZIUM_VIEW = blockOf('kafka-avro.md', 'customer_rows');
 export const UNKNOWN_VALUES = blockOf('kafka-avro.md', 'jsonb_object_keys');
 export const CLUSTER_LIVES = blockOf('replicate-cluster.md', 'CREATE UNLOGGED TABLE lives');
-export const CLUSTER_TABLES = `${blockOf('replicate-cluster.md', 'CREATE TABLE topics')}\n${CLUSTER_LIVES}`;
+const CLUSTER_ROWS = blockOf('replicate-cluster.md', 'CREATE TABLE topics');
+export const CLUSTER_TABLES = `${CLUSTER_ROWS}\n${CLUSTER_LIVES}`;
+/** With this function, the store names no life until `CLUSTER_LIVES` replaces it. */
+export const NO_LIFE = "CREATE FUNCTION present_life() RETURNS uuid LANGUAGE sql AS 'SELECT NULL::uuid'";
+export const CLUSTER_TABLES_WITHOUT_LIFE = `${CLUSTER_ROWS}\n${NO_LIFE}`;
 export const CLUSTER_STORE = blockOf('replicate-cluster.md', 'function postgresStore', 'ts');
 export const CLUSTER_TRANSPORT = blockOf('replicate-cluster.md', 'function peerAt', 'ts');

@@ -4,10 +4,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { query, startPostgres } from '../../../scripts/postgres/server.js';
 import { loadListing, PATIENCE, startCluster } from './manual-cluster.js';
 import { newDatabase } from './manual-databases.js';
-import { CLUSTER_LIVES } from './manual-sql.js';
+import { CLUSTER_LIVES, NO_LIFE } from './manual-sql.js';
 
-const PREPARE = `ALTER TABLE batches ADD COLUMN life uuid;
-  CREATE FUNCTION present_life() RETURNS uuid LANGUAGE sql AS 'SELECT NULL::uuid'`;
+const PREPARE = `ALTER TABLE batches ADD COLUMN life uuid; ${NO_LIFE}`;
 
 function releasedBlock(part: string): string {
   const page = execFileSync('git', ['show', 'be86a2d2:docs/library/replicate-cluster.md'], { encoding: 'utf8' });

@@ -6,7 +6,7 @@ import type { ClusterStatus } from 'isthmus/replication';
 import { expect, onTestFinished } from 'vitest';
 import { startRelay } from '../../../../scripts/postgres/faults.js';
 import { freePort, query, startPostgres } from '../../../../scripts/postgres/server.js';
-import { CLUSTER_TABLES } from '../manual-sql.js';
+import { CLUSTER_LIVES, CLUSTER_TABLES, CLUSTER_TABLES_WITHOUT_LIFE } from '../manual-sql.js';
 import type { Report } from './broker.js';
 import { judge, NO_FAULTS, rowsOf } from './judge.js';
 import { Broker, buildBroker } from './processes.js';
@@ -35,7 +35,7 @@ async function setUp(oldTopics: readonly string[]) {
   onTestFinished(relay.close);
   const databases = { east: shared.url, west: relay.url, north: await shared.createDatabase('north') };
   for (const url of Object.values(databases)) {
-    await query(url, CLUSTER_TABLES);
+    await query(url, url === databases.north ? CLUSTER_TABLES_WITHOUT_LIFE : CLUSTER_TABLES);
     await query(url, 'INSERT INTO topics SELECT unnest($1::text[]), true, 0', [oldTopics]);
   }
   const replica = await primary.startReplica();
@@ -66,11 +66,12 @@ export async function runThreeBrokers({ topics: count, writesPerTopic }: Size): 
   const countOn = async (url: string, rows: string) =>
     (await query(url, `SELECT count(*)::int FROM ${rows}`))[0]?.count;
 
-  // 1. North changes over, with topics for which its loops have stored progress and windows.
+  // 1. North changes over, with topics for which its loops have stored progress and windows. Only then does its store name a life.
   await traffic.write(eighths(0));
   const progress = "records WHERE key = 'segment/0/progress/west' AND value::jsonb ? 'cursor'";
   await expect.poll(() => countOn(databases.north, progress), PATIENCE).toBe(eighths(0).length);
   await traffic.write(eighths(0, 1), () => north.changeOver());
+  await traffic.write(eighths(0), async () => void (await query(databases.north, CLUSTER_LIVES)));
 
   // 2. Each broker is killed while it sends and receives.
   await traffic.write(eighths(2), () => east.killAndRestart());
