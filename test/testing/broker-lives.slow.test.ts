@@ -1,6 +1,12 @@
 /** `testBroker` must find each planted bug in the life of a store, and pass a store without a life. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { DELETES_UP_TO_ITS_END, LIFE_BUGS, LIFE_OF_EACH_START, WITH_SECOND_STORE, WITHOUT_LIFE } from './brokers/life-bugs.js';
+import {
+  DELETES_UP_TO_ITS_END,
+  LIFE_BUGS,
+  LIFE_OF_EACH_START,
+  WITH_SECOND_STORE,
+  WITHOUT_LIFE,
+} from './brokers/life-bugs.js';
 import type { Edit } from './brokers/load.js';
 import { tutorial } from './brokers/tutorial-bugs.js';
 import { verdictOn } from './brokers/verdict.js';
@@ -32,7 +38,9 @@ it('testBroker passes a store that takes a new life at each start, and says that
 
 it('testBroker finds a deletedUpTo that is too high in a store that takes a new life at each start', async () => {
   const setup = await tutorial(...LIFE_OF_EACH_START, DELETES_UP_TO_ITS_END);
-  expect(await verdictOn(setup, OPTIONS)).toMatch(/^reports: .*`expire` has deleted only batches that all clusters have/s);
+  expect(await verdictOn(setup, OPTIONS)).toMatch(
+    /^reports: .*`expire` has deleted only batches that all clusters have/s,
+  );
 });
 
 it('testBroker passes two processes with one life, and leaves nothing of the life unchecked', async () => {

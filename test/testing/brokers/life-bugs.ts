@@ -35,7 +35,11 @@ export const LIFE_OF_EACH_START: readonly Edit[] = [
   atEachStart('store.setLife(() => crypto.randomUUID())'),
 ];
 
-export const DELETES_UP_TO_ITS_END: Edit = [TOPIC, 'lastOwn = origin === this.cluster ? last', 'lastOwn = origin === this.cluster ? segment.last'];
+export const DELETES_UP_TO_ITS_END: Edit = [
+  TOPIC,
+  'lastOwn = origin === this.cluster ? last',
+  'lastOwn = origin === this.cluster ? segment.last',
+];
 
 export const LIFE_BUGS: readonly Bug[] = [
   ['keeps its life through a failover', /^lives: the store still has the life .* after a failover/, atRestore('')],
