@@ -349,6 +349,17 @@ describe('the lives of one segment', () => {
     expect(west.store.data('t')).toEqual(['excluded', 'first']);
   });
 
+  it('draw a report with the rule if a transaction names no life, and the batches still arrive', async () => {
+    const stage = await newForkStage(LIVES);
+    const { store } = stage.east;
+    const transaction = store.transaction.bind(store);
+    const withoutLife = async () => ({ exists: true, generation: 0 });
+    store.transaction = (name, work) => transaction(name, (topic) => work({ ...topic, facts: withoutLife }));
+
+    await expectWhole(stage, await stage.writeMany(3, 500));
+    expect(stage.east.reports[0]?.message).toContain('all connections to one store must name the same life');
+  });
+
   it('are refused with the rule if a life is no valid text', async () => {
     const { east, west, pass } = await newForkStage(LIVES);
     east.store.life = 'two words';

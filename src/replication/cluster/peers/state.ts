@@ -213,8 +213,9 @@ function checkName(owner: unknown, cluster: string): void {
   throw new IsthmusError(
     'invalidState',
     `the store belongs to the cluster ${show(owner)}, and options.cluster is ${show(cluster)}. Correct the name or the ` +
-      `address of the store. If you have renamed or copied the cluster on purpose, give each peer startAt: 'latest', ` +
-      'so that it gets no message twice, and delete the record of saveState',
+      `address of the store. If you have renamed the cluster on purpose, and its old name has sent all its messages, give ` +
+      `each peer startAt: 'latest', and delete the record of saveState. Start a further cluster on an empty store, ` +
+      'because on a copy it would get messages twice',
   );
 }
 
