@@ -109,6 +109,22 @@ describe('the writes that a peer has dropped', () => {
     }
   });
 
+  it('are not confirmed if the failover has removed only a copy from another cluster', async () => {
+    const stage = await newForkStage({});
+    const { east, west } = stage;
+    await stage.writeMany(1, 1_000);
+    const replica = east.store.snapshot();
+    east.store.skewMs = AHEAD_MS;
+    west.produce('t', 'copy');
+    await stage.pass(2_500);
+    east.store.restore(replica);
+    east.store.skewMs = 0;
+    const dropped = await stage.writeMany(1, 5_000);
+
+    expect(stage.arrivalOf(dropped).missing).toEqual(dropped);
+    expect(stage.waitsIn('rejected')).toEqual(dropped);
+  });
+
   it('end as soon as the store takes a life, although its clock is still behind', async () => {
     const stage = await newForkStage({});
     const { east } = stage;

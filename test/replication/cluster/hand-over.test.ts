@@ -51,6 +51,13 @@ describe('a topic that leaves listTopics', () => {
     await expect(settle(wait)).rejects.toThrow(UNLISTED);
   });
 
+  it('makes untilAllCopied reject if it leaves just before the call', async () => {
+    const { east, settle, handOver } = await withOpenWrite();
+    handOver();
+
+    await expect(settle(east.replication.untilAllCopied())).rejects.toThrow(UNLISTED);
+  });
+
   it('ends untilAllCopied if it was deleted', async () => {
     const { east, pass, settle } = await withOpenWrite();
     const wait = east.replication.untilAllCopied();

@@ -32,6 +32,22 @@ async function started(topics = 1, optionsOf: (stage: Stage) => Options = () => 
   return { ...stage, names, gate, replication, lagMs, lagsFor };
 }
 
+describe('the lag after a start beside a backlog of unknown age', () => {
+  it('is unknown until the peer has that backlog, and the health is unhealthy after a minute', async () => {
+    const { east, pass } = newStage(['east', 'west'], { without: ['backlog'] });
+    east.create('orders');
+    for (let i = 0; i < 100; i++) east.produce('orders', 'x'.repeat(1_000));
+    await pass(60 * MINUTE);
+    const replication = east.start({}, { west: east.peer('west', { maxBytesPerSecond: 1_000 }) });
+    await pass(10 * SECOND);
+    expect(replication.status()).toMatchObject({ health: 'unknown', peers: [{ lagMs: undefined }] });
+    await pass(MINUTE);
+    expect(replication.status().health).toBe('unhealthy');
+    await pass(2 * MINUTE);
+    expect(replication.status().health).toBe('healthy');
+  });
+});
+
 describe('the clock of the lag', () => {
   it('counts the whole time if each timer takes three times as long, so the peer is unhealthy after a minute', async () => {
     const { east, gate, pass, lagMs, replication } = await started(1, ({ time }) => ({
@@ -54,8 +70,10 @@ describe('the clock of the lag', () => {
     const replication = east.start({ wait: (ms) => time.wait(3 * ms) }, {});
     await pass(3 * MINUTE);
     await settle(replication.addPeer('west', east.peer('west')));
-    await pass(10 * SECOND);
-    expect(east.peerStatus('west')?.lagMs).toBeCloseTo(10 * SECOND, -3);
+    await pass(55 * SECOND);
+    expect(replication.status()).toMatchObject({ health: 'unknown', peers: [{ lagMs: undefined }] });
+    await pass(15 * SECOND);
+    expect(replication.status().problems.join()).toMatch(/is (69|70) s behind/);
   });
 
   it('is current while the process is blocked and no timer runs', async () => {
@@ -172,7 +190,7 @@ describe('the lag of a write without wake', () => {
     await pass(70 * SECOND);
     await settle(replication.addPeer('west', { send: (request) => east.to('west').send(request) }));
     await pass(SECOND);
-    expect(lagMs()).toBeGreaterThanOrEqual(71 * SECOND);
+    expect(lagMs() ?? Infinity).toBeGreaterThanOrEqual(71 * SECOND);
     expect(replication.status().health).not.toBe('healthy');
   });
 });

@@ -303,11 +303,11 @@ describe('the lag', () => {
     east.produce('orders', 'a');
     east.store.before = () => fail('the store is down');
     east.to('west').before = ({ batches }) => batches.length > 0 && hang();
-    east.start();
+    const replication = east.start();
     await pass(80_000);
     east.store.before = undefined;
     await pass(10_000);
-    expect(east.peerStatus('west')?.lagMs).toBe(90_000);
+    expect(replication.status().problems.join()).toContain('is 90 s behind');
   });
 
   it('has the counts and the true age after a start if the store has backlog', async () => {

@@ -1,20 +1,27 @@
 /** Finds out why the replication no longer has a topic. The list of topics alone cannot tell a deletion from a hand-over to another node. */
+import type { MessageHashes } from '../../send-queue/index.js';
 import { readFacts } from '../records.js';
-import type { ClusterStore, TopicId } from '../store.js';
+import type { Catalog } from './catalog.js';
+import type { Context } from './context.js';
 import type { Errand } from './errand.js';
 
 export const UNLISTED = 'the topic still exists, but listTopics does not name it, so this process does not send it';
 
-/** A name is `renewed` if its topic has another generation now: it was created again, or was raised with its batches. */
-export type Departure = 'deleted' | 'renewed' | 'unlisted';
+/** A name is `listed` again if it was handed back, created again, or raised to another generation with its batches. */
+export type Departure = 'deleted' | 'listed' | 'unlisted';
 
-/** `generation` is undefined if the replication has never read the topic. */
-export async function departureOf<Data>(
+export async function departureOf<Data, Message extends MessageHashes>(
   errand: Errand,
-  store: ClusterStore<Data>,
-  { name, generation }: Pick<TopicId, 'name'> & Partial<TopicId>,
+  { store }: Context<Data, Message>,
+  catalog: Catalog<Data, Message>,
+  name: string,
 ): Promise<Departure> {
-  const facts = await errand.insist('facts', () => readFacts(store.topic(name)), { topic: name });
-  if (!facts.exists) return 'deleted';
-  return facts.generation === (generation ?? facts.generation) ? 'unlisted' : 'renewed';
+  const readTopic = () => errand.insist('facts', () => readFacts(store.topic(name)), { topic: name });
+  const before = await readTopic();
+  if (!before.exists) return 'deleted';
+  await errand.follow(catalog.listNow());
+  if (catalog.names.has(name)) return 'listed';
+  // A deletion can have come between the read and the list.
+  const after = await readTopic();
+  return after.exists && after.generation === before.generation ? 'unlisted' : 'deleted';
 }

@@ -2,7 +2,7 @@
 export type { TopicHooks } from './context.js';
 export { FAR_BEHIND_MS } from './lag.js';
 export type { SenderStatus } from './pair-tally.js';
-export type { PeerCounts } from './peer-history.js';
+export type { PeerCounts } from './peer-counts.js';
 export type { GuardedPeer, SenderControls } from './peer-sender.js';
 export {
   forgetProgress,

@@ -57,13 +57,13 @@ export class Pair<Data, Message extends MessageHashes> {
   #holds = 0;
 
   /**
-   * `isOld` says that the writes of the topic can have any age, so the lag is unknown until the first comparison. A look has shown that
+   * `isOld` says that the writes of the topic can have any age, so the lag is unknown until the peer has those writes. A look has shown that
    * the peer has each write from before `seenAtMs`, which is an elapsed time.
    */
   constructor(
     readonly topic: TopicSide & { pairs: readonly Pair<Data, Message>[] },
     readonly sender: PeerSide<Data, Message> & Keepers<Pair<Data, Message>>,
-    private readonly isOld: boolean,
+    private isOld: boolean,
     public seenAtMs: number,
   ) {}
 
@@ -96,7 +96,7 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   get isLagKnown(): boolean {
-    return this.#hasStarted || !this.isOld;
+    return !this.isOld;
   }
 
   get isUnreadable(): boolean {
@@ -196,6 +196,7 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   takeSeen(atMs: number): void {
+    if (atMs >= this.seenAtMs) this.isOld = false;
     if (atMs <= this.seenAtMs || this.isClosed) return;
     this.seenAtMs = atMs;
     this.sender.tally.take(this);

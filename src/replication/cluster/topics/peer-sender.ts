@@ -13,7 +13,7 @@ import { FAR_BEHIND_MS } from './lag.js';
 import { Pair } from './pair.js';
 import { PairTally, type SenderStatus } from './pair-tally.js';
 import { PairTurns } from './pair-turns.js';
-import type { PeerCounts, PeerHistory } from './peer-history.js';
+import type { PeerCounts } from './peer-counts.js';
 import { PeerLag } from './peer-lag.js';
 import type { PeerSide } from './sides.js';
 import { TimedBudget } from './timed-budget.js';
@@ -64,7 +64,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
     readonly name: string,
     private readonly peer: GuardedPeer<Data>,
     private readonly cluster: Cluster<Data, Message>,
-    private readonly earlier: PeerHistory,
+    private readonly earlier: PeerCounts,
   ) {
     const { clock, settings, budget } = context;
     this.confirmStart = peer.confirmStart;
@@ -102,7 +102,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
       memory: new MemoryPool(() => settings.maxBytesInFlight / cluster.peerCount()),
       overtaking: new Overtaking(),
       readHabit: new ReadHabit(),
-      counts: { verbatim: { ...earlier.counts.verbatim }, part: { ...earlier.counts.rebatched } },
+      counts: { verbatim: { ...earlier.verbatim }, part: { ...earlier.rebatched } },
     };
   }
 
@@ -121,7 +121,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
 
   get counts(): PeerCounts {
     const { verbatim, part } = this.loopParts.counts;
-    const { rateLimitedMs, throttledMs } = this.earlier.counts;
+    const { rateLimitedMs, throttledMs } = this.earlier;
     return {
       verbatim: { ...verbatim },
       rebatched: { ...part },
@@ -149,8 +149,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   /** A topic without an arrival was known before this sender. */
   add(topic: Topic<Data, Message>, arrival?: Arrival): void {
     const isOld = arrival?.isOld ?? true;
-    const seenAtMs =
-      arrival?.isOld === false ? arrival.seenAtMs(this.name) : Math.min(this.waitsSinceMs, this.earlier.seenAtMs);
+    const seenAtMs = arrival?.isOld === false ? arrival.seenAtMs(this.name) : this.waitsSinceMs;
     const pair = new Pair(topic, this, isOld, seenAtMs);
     topic.pairs = topic.pairs.concat(pair);
     this.pairs.add(pair);
@@ -188,12 +187,9 @@ export class PeerSender<Data, Message extends MessageHashes> {
     };
   }
 
-  /** Returns what the next sender for this peer begins with. */
-  close(): PeerHistory {
-    const history = { counts: this.counts, seenAtMs: this.lag.leastSeen.atMs };
+  close(): void {
     for (const pair of this.pairs) pair.close();
     this.link.close();
-    return history;
   }
 
   #followLink(): void {

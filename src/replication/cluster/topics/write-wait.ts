@@ -2,7 +2,13 @@
 import { formatSourcePosition, isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import { IsthmusError, show } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../send-queue/index.js';
-import { copyToExplain, mayBeDropped, reasonNotCopied, type SegmentRecord } from '../../send-queue/internal.js';
+import {
+  copyToExplain,
+  isAfterCopies,
+  mayBeDropped,
+  reasonNotCopied,
+  type SegmentRecord,
+} from '../../send-queue/internal.js';
 import { layoutOf } from '../records.js';
 import type { WaitOptions } from '../replication.js';
 import type { TopicId } from '../store.js';
@@ -16,10 +22,11 @@ import type { Pair } from './pair.js';
 import { findLost, type Receipt, receiptOf, untilSearched } from './receipts.js';
 import type { Topic } from './topic.js';
 
+const DELETED = 'its topic has been deleted';
 const GONE = 'the store does not have it';
 const NO_SEGMENT = 'the layout does not have its segment';
 const FREED =
-  'the peer has a later batch that this store lacks, after a restore or from a second store with this name, and can have dropped it as a duplicate';
+  'its position has been used before, by this store before a restore or by a second store with this name, so the peer can lack it';
 
 export interface CheckedWrite {
   readonly topic: TopicId;
@@ -40,13 +47,13 @@ export class WriteWait<Data, Message extends MessageHashes> {
   async run(options: WaitOptions): Promise<void> {
     const { errand } = this;
     const topic = await this.#findTopic();
-    if (topic.isGone) return this.#refuseGone();
+    if (topic === undefined || topic.isGone) return this.#afterDeparture(options);
     const goals = topic.pairsFor(options.peer).map((pair) => ({ pair, span: this.#spanFor(pair) }));
     const records: SegmentRecord[] = [];
     const receipts: Receipt<Data, Message>[] = [];
     for (const { pair, span } of goals) {
       await this.#untilPassed(pair, span);
-      if (topic.isGone) return this.#refuseGone();
+      if (topic.isGone) return this.#afterDeparture(options);
       if (pair.isClosed) return;
       const record = this.#confirmingRecordOf(pair);
       records.push(record);
@@ -107,6 +114,7 @@ export class WriteWait<Data, Message extends MessageHashes> {
     const unproven = records.filter((record) => !this.#isLastCopyIn(record));
     if (unproven.length > 0 && !(await this.#hasBatch(position, life))) return GONE;
     for (const record of unproven) {
+      if (isAfterCopies(record, position)) return FREED;
       const lastCopy = copyToExplain(record);
       if (lastCopy !== undefined && !(await this.#hasBatch(lastCopy))) return FREED;
     }
@@ -124,7 +132,7 @@ export class WriteWait<Data, Message extends MessageHashes> {
     return this.errand.insist('read', read, { topic: topic.name });
   }
 
-  async #findTopic(): Promise<Topic<Data, Message>> {
+  async #findTopic(): Promise<Topic<Data, Message> | undefined> {
     const { catalog, errand, write } = this;
     const { name, generation } = write.topic;
     const known = catalog.get(name);
@@ -134,14 +142,16 @@ export class WriteWait<Data, Message extends MessageHashes> {
     if (known?.id.generation === generation && known.life === write.life && hasSegment(known)) return known;
     if (!catalog.names.has(name)) await errand.follow(catalog.listNow());
     const topic = await errand.insist('facts', () => catalog.refresh(name), { topic: name });
-    if (topic?.id.generation !== generation) return this.#refuseGone();
+    if (topic === undefined) return undefined;
+    if (topic.id.generation !== generation) throw this.#error(DELETED);
     if (!hasSegment(topic)) throw this.#error(NO_SEGMENT);
     return topic;
   }
 
-  async #refuseGone(): Promise<never> {
-    const departure = await departureOf(this.errand, this.context.store, this.write.topic);
-    throw this.#error(departure === 'unlisted' ? UNLISTED : 'its topic has been deleted');
+  async #afterDeparture(options: WaitOptions): Promise<void> {
+    const departure = await departureOf(this.errand, this.context, this.catalog, this.write.topic.name);
+    if (departure !== 'listed') throw this.#error(departure === 'unlisted' ? UNLISTED : DELETED);
+    return this.run(options);
   }
 
   #error(reason: string): IsthmusError {
