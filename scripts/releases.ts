@@ -20,6 +20,7 @@ export const RELEASES = [
   'd57dfed1',
   'dd2ca7a3',
   '159466fc',
+  'be86a2d2',
 ] as const;
 export type Release = (typeof RELEASES)[number];
 export const LAST_RELEASE = RELEASES.at(-1) as Exclude<Release, '7aaa885'>;
@@ -39,6 +40,7 @@ export const VERSIONS: Readonly<Record<Release, string>> = {
   d57dfed1: '0.10.0',
   dd2ca7a3: '0.11.0',
   '159466fc': '0.12.0',
+  be86a2d2: '0.13.0',
 };
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
