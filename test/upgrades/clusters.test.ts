@@ -192,8 +192,8 @@ describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000
 
   it(`on ${CLASSIC_NO_MIRROR}, the standby gets the acknowledgements of a running consumer`, () =>
     onSample(release, CLASSIC_NO_MIRROR, async (brokers) => {
-      // Later releases have recorded this standby as a mirror.
-      if (release === 'dca5fb83') await resyncClassic();
+      // The releases from 0.6.0 to 0.12.0 have recorded this standby as a mirror.
+      if (release === 'dca5fb83' || RELEASES.indexOf(release) >= 13) await resyncClassic();
       const { program, active, standby } = await goOn(brokers, DEPLOYMENTS[CLASSIC_NO_MIRROR]);
       publish(topicOn(active), 'unprocessed');
       await wait(60);
@@ -286,3 +286,32 @@ it.each(RELEASES.slice(11))('messages that the audit of release %s could not ver
     await supervisor.stop();
   }),
 );
+
+describe.each(RELEASES.slice(13))('the entry that a stop of release %s has left', { timeout: 60_000 }, (release) => {
+  const copiesOn = (broker: Broker) => topicOn(broker)?.ledgers.entries.flatMap(({ payloads }) => payloads);
+
+  it('is acknowledged without a second copy, and without a problem', () =>
+    onSample(release, 'left', async ({ east, west }) => {
+      publish(topicOn(east), 'three');
+      const supervisor = run(SCALABLE_SETTINGS);
+      await wait(60);
+      expect(copiesOn(west)).toEqual(['one', 'two', 'three']);
+      expect(topicOn(east)?.subscriptions.get('isthmus.west')?.backlog).toBe(0);
+      expect(supervisor.status().problems).toEqual([]);
+      await supervisor.stop();
+    }));
+
+  it('shows that an operator has cleared the backlog meanwhile', () =>
+    onSample(release, 'left', async ({ east, west }) => {
+      publish(topicOn(east), 'cleared');
+      topicOn(east)?.subscriptions.get('isthmus.west')?.clear();
+      topicOn(east)?.roll();
+      await wait(200);
+      publish(topicOn(east), 'later');
+      const supervisor = run(SCALABLE_SETTINGS);
+      await wait(60);
+      expect(copiesOn(west)).toEqual(['one', 'two', 'later']);
+      expect(supervisor.status().problems).toMatchObject([{ code: 'messagesMaybeLost' }]);
+      await supervisor.stop();
+    }));
+});

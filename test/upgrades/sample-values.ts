@@ -99,3 +99,22 @@ export const NOTED_AT_MS = MS;
 export const silentSendsOf = (release: Release): number => (RELEASES.indexOf(release) >= 12 ? 12 : 3);
 
 export const SENDS_OF_A_LONG_NAME = 10_101;
+
+export const CURSOR_WITH_LEFT_ENTRY = {
+  ...CURSOR_WITH_EVIDENCE,
+  lastRead: { ...CURSOR_WITH_EVIDENCE.lastRead, numbering: { producer: 4711, sequenceId: 50 } },
+  leftEntry: at(7, 5),
+  owed: { after: at(5, 3), last: [at(6, 9), at(7, 5)] },
+  range: { start: 0, end: 0x7fff },
+};
+
+/** The publish time of the last stored entry, and the hash of its producer's name. */
+export const STAMP = [MS, 4711] as const;
+
+export const SOUND_AUDIT = {
+  soundSinceMs: MS + 5,
+  unverified: { atMs: MS + 5, cause: 'the source has deleted a ledger', isRoutine: true },
+};
+
+/** The times of the first start of a Kafka copy that had a time in `from`. */
+export const KAFKA_TIMES = { fromTimeMs: MS, beganMs: MS + 60_000 };

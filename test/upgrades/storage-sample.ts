@@ -30,6 +30,7 @@ export async function continueSample(release: Release, eastStorage: BrokerStorag
   }
   if (RELEASES.indexOf(release) >= 11) await continueSilentNames(eastStorage, silentSendsOf(release));
   if (RELEASES.indexOf(release) >= 12) await continueLongName(east.broker);
+  if (RELEASES.indexOf(release) >= 13) await continueChecks(eastStorage, west.broker);
   const topic = east.broker.openTopic('orders');
   for (const sequence of [3, 4]) await topic.producer('app').send(numbered(sequence * 50 - 50, 50), { sequence });
   expect(byKey(await drain(await topic.subscribe('billing')))).toEqual(byKey(upTo(200).slice(50)));
@@ -95,4 +96,22 @@ async function continueLongName(broker: Broker): Promise<void> {
   await send(1, SENDS_OF_A_LONG_NAME + 1);
   expect(await drain(await topic.subscribe('billing'))).toEqual([1]);
   await broker.deleteTopic('long');
+}
+
+/** Pruning deletes only the entries whose copies have lasted. A send without a number keeps the receipts of other processes. */
+async function continueChecks(storage: BrokerStorage, west: Broker): Promise<void> {
+  const east = await openBroker(storage, { cluster: 'east', remotes: ['west'] });
+  const topic = east.openTopic('checked');
+  await topic.prune();
+  expect(byKey(await drain(await topic.subscribe('late')))).toEqual(byKey(upTo(100).slice(50)));
+
+  const receipts = async () => JSON.parse(String((await storage.get(['topic/checked/segments/0']))[0])).receipts;
+  const before: readonly string[] = await receipts();
+  await topic.producer('app').send(numbered(100, 50));
+  expect(await receipts()).toEqual([...before, expect.any(String)]);
+
+  const replicator = replicate(TODAY, 'checked', east, west);
+  await replicator.untilReplicated().finally(() => replicator.stop());
+  expect(byKey(await drain(await west.openTopic('checked').subscribe('arrived')))).toEqual(byKey(upTo(150)));
+  for (const broker of [east, west]) await broker.deleteTopic('checked');
 }

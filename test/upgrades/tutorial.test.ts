@@ -1,4 +1,4 @@
-/** Opens the folders that the tutorial's broker of a release has written. `write-tutorial.mjs` describes their contents. */
+/** Opens the folders that the tutorial's broker of a release has written. The scripts `write-tutorial*.mjs` describe their contents. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -8,7 +8,7 @@ import { openCluster } from '../../examples/tutorial/cluster.js';
 import { lmdbStore } from '../../examples/tutorial/lmdb-store.js';
 import { messagesFor } from '../../examples/tutorial/steps/helpers.js';
 import { memoryStore, type Store } from '../../examples/tutorial/store.js';
-import { RELEASES } from '../../scripts/releases.js';
+import { RELEASES, type Release } from '../../scripts/releases.js';
 import { rowsOfOrders } from '../project/examples/tutorial/drivers.js';
 import { KEYS, newNetwork, roundsOn, upTo } from '../project/examples/tutorial/network.js';
 import { storeFolder } from '../support/lmdb.js';
@@ -18,47 +18,81 @@ import { openTopic } from '../testing/brokers/one-topic/layout.js';
 const NAMES = ['east', 'west'] as const;
 const DAY_MS = 86_400_000;
 
-describe.each(RELEASES.slice(RELEASES.indexOf('159466fc')))('the folders of the tutorial of release %s', (release) => {
-  function sampleOf(name: string): Store {
-    const folder = storeFolder();
-    onTestFinished(() => folder.remove());
-    const sample = new URL(`../fixtures/releases/${release}/tutorial-${name}.mdb.gz`, import.meta.url);
-    writeFileSync(join(folder.path, 'data.mdb'), gunzipSync(readFileSync(sample)));
-    return lmdbStore(folder.path);
-  }
+const WITH_ONE_TOPIC = '159466fc';
+const WITH_MANY_TOPICS = RELEASES.slice(RELEASES.indexOf(WITH_ONE_TOPIC) + 1);
 
-  it.each([
-    ['a day behind', -DAY_MS],
-    ['a month later', 30 * DAY_MS],
-  ])('two brokers go on with each message once and in order, with a clock that is %s', async (_, shiftMs) => {
-    const { hostOf, peers, receivers, time, clock } = newNetwork();
-    const east = await openCluster('east', sampleOf('east'));
-    const clusters = [east, await openCluster('west', sampleOf('west'))];
-    clock.offsetMs = Number((await east.topic('orders').lastPosition(2))?.ledgerId) + shiftMs;
-    const brokers = clusters.map((cluster) => {
-      const { name } = cluster;
-      const broker = startBroker(hostOf(name), cluster, peers(...NAMES.filter((other) => other !== name)));
-      receivers.set(name, broker.receive);
-      return { name, broker };
-    });
-    async function expectRounds(produced: number, expected: readonly number[]): Promise<void> {
-      for (const { name, broker } of brokers) await broker.produce('orders', messagesFor(KEYS, `${name}-${produced}`));
-      await time.pass(30_000);
-      for (const cluster of clusters)
-        expect(await roundsOn(cluster, 'orders')).toEqual({ east: expected, west: expected });
-    }
+function folderOf(release: Release, name: string): Store {
+  const folder = storeFolder();
+  onTestFinished(() => folder.remove());
+  const sample = new URL(`../fixtures/releases/${release}/tutorial-${name}.mdb.gz`, import.meta.url);
+  writeFileSync(join(folder.path, 'data.mdb'), gunzipSync(readFileSync(sample)));
+  return lmdbStore(folder.path);
+}
 
-    await expectRounds(7, [2, 3, 4, 5, 6, 7]);
-    for (const { broker } of brokers) await broker.acknowledge('orders', await broker.consume('orders'));
-    await time.pass(30_000);
-    for (const { broker } of brokers) {
-      expect(await broker.segments('orders')).toMatchObject({ shape: '0/1 2000/1 4000/1 8000/1', sealedCount: 0 });
-      expect(await broker.status()).toMatchObject({ health: 'healthy', peers: [{ topics: { caughtUp: 1 } }] });
-    }
-    // Segment 2 has ten batches in the sample, and retention deletes them only when they are old.
-    expect(await east.topic('orders').firstIndex(2)).toBe(shiftMs > 0 ? 10 : 0);
-    await expectRounds(8, [8]);
+/** Starts today's brokers on both folders. The clock is `shiftMs` after the time of the sample. */
+async function startBrokers(release: Release, shiftMs: number) {
+  const { hostOf, peers, receivers, time, clock } = newNetwork();
+  const east = await openCluster('east', folderOf(release, 'east'));
+  const clusters = [east, await openCluster('west', folderOf(release, 'west'))];
+  clock.offsetMs = Number((await east.topic('orders').lastPosition(2))?.ledgerId) + shiftMs;
+  const brokers = clusters.map((cluster) => {
+    const { name } = cluster;
+    const broker = startBroker(hostOf(name), cluster, peers(...NAMES.filter((other) => other !== name)));
+    receivers.set(name, broker.receive);
+    return { name, broker };
   });
+  async function expectRounds(topic: string, produced: number, expected: readonly number[]): Promise<void> {
+    for (const { name, broker } of brokers) await broker.produce(topic, messagesFor(KEYS, `${name}-${produced}`));
+    await time.pass(30_000);
+    for (const cluster of clusters) expect(await roundsOn(cluster, topic)).toEqual({ east: expected, west: expected });
+  }
+  return { east, brokers, time, expectRounds };
+}
+
+describe.each([WITH_ONE_TOPIC, ...WITH_MANY_TOPICS] as const)(
+  'the folders of the tutorial of release %s',
+  (release) => {
+    it.each([
+      ['a day behind', -DAY_MS],
+      ['a month later', 30 * DAY_MS],
+    ])('two brokers go on with each message once and in order, with a clock that is %s', async (_, shiftMs) => {
+      const { east, brokers, time, expectRounds } = await startBrokers(release, shiftMs);
+      const caughtUp = release === WITH_ONE_TOPIC ? 1 : 2;
+
+      await expectRounds('orders', 7, [2, 3, 4, 5, 6, 7]);
+      for (const { broker } of brokers) await broker.acknowledge('orders', await broker.consume('orders'));
+      await time.pass(30_000);
+      for (const { broker } of brokers) {
+        expect(await broker.segments('orders')).toMatchObject({ shape: '0/1 2000/1 4000/1 8000/1', sealedCount: 0 });
+        expect(await broker.status()).toMatchObject({ health: 'healthy', peers: [{ topics: { caughtUp } }] });
+      }
+      // Segment 2 has ten batches in the sample, and retention deletes them only when they are old.
+      expect(await east.topic('orders').firstIndex(2)).toBe(shiftMs > 0 ? 10 : 0);
+      await expectRounds('orders', 8, [8]);
+    });
+
+    it("east's folder refuses each other name, and still opens as east", async () => {
+      const store = folderOf(release, 'east');
+      for (const name of ['west', 'north'])
+        await expect(openCluster(name, store)).rejects.toThrow('they belong to east');
+      await openCluster('east', store);
+      expect(await store.get('cluster')).toBe('"east"');
+    });
+  },
+);
+
+describe.each(WITH_MANY_TOPICS)('the deleted topics in the folders of the tutorial of release %s', (release) => {
+  it('keep their generations, so that new messages are copied and no deleted one comes back', async () => {
+    const { east, brokers, expectRounds } = await startBrokers(release, 0);
+    await expectRounds('bills', 2, [1, 2]);
+    for (const { broker } of brokers) await broker.createTopic('drafts');
+    await expectRounds('drafts', 1, [1]);
+    expect(await east.topic('drafts').facts()).toMatchObject({ generation: 1 });
+  });
+});
+
+describe('the folders of the tutorial with one topic', () => {
+  const sampleOf = (name: string) => folderOf(WITH_ONE_TOPIC, name);
 
   it('each row of a segment moves into the topic orders with its text', async () => {
     const store = sampleOf('east');
@@ -69,13 +103,6 @@ describe.each(RELEASES.slice(RELEASES.indexOf('159466fc')))('the folders of the 
     expect(before.size).toBeGreaterThan(30);
     expect(rowsOfOrders(await rowsIn('topic/'))).toEqual(before);
     expect([await east.listTopics(), await store.keys('segment/')]).toEqual([['orders'], []]);
-  });
-
-  it("east's folder refuses each other name, and still opens as east", async () => {
-    const store = sampleOf('east');
-    for (const name of ['west', 'north']) await expect(openCluster(name, store)).rejects.toThrow('they belong to east');
-    await openCluster('east', store);
-    expect(await store.get('cluster')).toBe('"east"');
   });
 
   it("east's folder refuses west by its windows, if it has no progress", async () => {
