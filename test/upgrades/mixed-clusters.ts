@@ -51,7 +51,8 @@ export class Cluster {
   readonly reports: today.ClusterReport[] = [];
   /** What becomes of the requests that this cluster sends. */
   link: 'up' | 'down' | 'losesConfirmations' = 'up';
-  #receive: today.Receive<string> | undefined;
+  /** Undefined while no process runs. */
+  receive: today.Receive<string> | undefined;
   #replication: today.ClusterReplication<string> | undefined;
   #stop = new AbortController();
 
@@ -85,26 +86,25 @@ export class Cluster {
       onError: (report) => this.reports.push(report),
       signal: this.#stop.signal,
     });
-    this.#receive = this.#replication.receive;
+    this.receive = this.#replication.receive;
   }
 
   startReceiver(): void {
     this.stop();
-    this.#receive = this.library.createReceiver(this.store, { cluster: this.name, now: this.now });
+    this.receive = this.library.createReceiver(this.store, { cluster: this.name, now: this.now });
   }
 
   stop(): void {
     this.#stop.abort();
     this.#replication = undefined;
-    this.#receive = undefined;
+    this.receive = undefined;
   }
 
   peer(name: string): today.Peer<string> {
     return {
       send: async (request) => {
         await this.time.wait(LINK_DELAY_MS);
-        const to = this.clusters.get(name);
-        const receive = to && to.#receive;
+        const receive = this.clusters.get(name)?.receive;
         if (this.link === 'down' || receive === undefined) throw new Error(`${name} is down`);
         const response = await receive(JSON.parse(JSON.stringify(request)));
         await this.time.wait(LINK_DELAY_MS);

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { RELEASES, type Release } from '../../scripts/releases.js';
+import { formatProgress, parseProgress } from '../../src/replication/send-queue/loop/progress-format.js';
 import { type Cluster, newNetwork, TODAY } from './mixed-clusters.js';
 import { fillStore, type SampleStore } from './sample-stores.js';
 
@@ -14,9 +15,13 @@ interface Sample {
 const ORDERS = { name: 'orders', generation: 0 };
 const MINUTE_MS = 60_000;
 
-function openSample(release: Release, story: string, life: string | undefined) {
+function samplesOf(release: Release): Readonly<Record<string, Sample>> {
   const file = new URL(`../fixtures/releases/${release}/replicate-cluster.json`, import.meta.url);
-  const { atMs, stores, backups }: Sample = JSON.parse(readFileSync(file, 'utf8'))[story];
+  return JSON.parse(readFileSync(file, 'utf8'));
+}
+
+function openSample(release: Release, story: string, life: string | undefined) {
+  const { atMs, stores, backups } = samplesOf(release)[story] ?? expect.unreachable(`there is no story ${story}`);
   const network = newNetwork({ east: TODAY, west: TODAY }, atMs + MINUTE_MS);
   for (const name of ['east', 'west'] as const) {
     fillStore(network[name], stores[name]);
@@ -32,6 +37,21 @@ function expectQuiet(...clusters: readonly Cluster[]): void {
     expect(cluster.replication.status(), cluster.name).toMatchObject({ health: 'healthy', problems: [] });
   }
 }
+
+it.each(RELEASES.slice(13))('the progress of release %s is written again with each of its fields', (release) => {
+  const records = Object.values(samplesOf(release))
+    .flatMap(({ stores }) => [...stores.east.topics, ...stores.west.topics])
+    .flatMap((topic) => Object.entries(topic.records))
+    .filter(([key]) => key.includes('/progress/'))
+    .map(([, text]) => JSON.parse(text));
+  const rareFields = ['lasting', 'beforeAdvance', 'skipped', 'lostUpTo', 'startAfter', 'drainedSeal'];
+  expect(records.flatMap((record) => Object.keys(record))).toEqual(expect.arrayContaining(rareFields));
+
+  // The cluster adds the generation to the progress of the loop.
+  for (const { generation: _, ...progress } of records) {
+    expect(formatProgress(progress.producer, parseProgress(progress.producer, progress))).toMatchObject(progress);
+  }
+});
 
 const cases = RELEASES.slice(13).flatMap((release) => [
   { release, stores: 'that name no life', life: undefined },
@@ -57,18 +77,24 @@ describe.each(cases)('on stores of release $release $stores', ({ release, life }
     expectQuiet(east, west);
   });
 
-  it('the batches whose copies have lasted stay deletable, and the later ones are kept for the lag of the replicas', async () => {
-    const { east, pass } = start('backlog');
-    const lasted = east.store.snapshot().topics.get('orders')?.segments.get(2)?.deletedUpTo;
-    const kept = east.store.batches('orders', 2).filter(({ isCopy }) => !isCopy);
-    await pass(10_000);
-    const early = east.replication.deletableUpTo(ORDERS, 2) ?? expect.unreachable('no batch is deletable');
-    expect(TODAY.comparePositions(early, lasted ?? expect.unreachable())).toBeGreaterThanOrEqual(0);
-    expect(kept.filter(({ position }) => TODAY.comparePositions(position, early) > 0)).toHaveLength(4);
-
+  it('the backlog becomes deletable after its copy, and the sealed segment can be pruned', async () => {
+    const { east, pass, settle } = start('backlog');
+    const last = east.store.batches('orders', 2).findLast(({ isCopy }) => !isCopy) ?? expect.unreachable();
     await pass(5 * MINUTE_MS);
-    const late = east.replication.deletableUpTo(ORDERS, 2) ?? expect.unreachable('no batch is deletable');
-    expect(kept.filter(({ position }) => TODAY.comparePositions(position, late) > 0)).toEqual([]);
+
+    const deletable = east.replication.deletableUpTo(ORDERS, 2) ?? expect.unreachable('no batch is deletable');
+    expect(TODAY.comparePositions(deletable, last.position)).toBeGreaterThanOrEqual(0);
+    expect(await settle(east.replication.pruneSegments('orders', () => true))).toEqual([1]);
+  });
+
+  it('a peer that returns empty gets the batches that the source still has, and the deleted ones are reported', async () => {
+    const { east, west, all, pass } = open('backlog');
+    fillStore(west, { state: undefined, topics: [] });
+    for (const cluster of all) cluster.start();
+    await pass(5 * MINUTE_MS);
+
+    expect(west.rounds('orders')).toEqual({ east: [2, 3, 4, 5] });
+    expect(east.codes()).toContain('trimmed');
   });
 
   it('a requested merge happens when the other cluster asks for it too', async () => {
