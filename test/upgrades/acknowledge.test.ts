@@ -1,17 +1,16 @@
-/** A consumer that acknowledges only each tenth delivery, which the last release took for all ten. */
+/** A consumer that acknowledges only each tenth delivery, which 0.12.0 took for all ten. */
 import { memoryStorage } from 'isthmus/adapters/memory';
 import { type BrokerTopic, type Delivery, openBroker } from 'isthmus/adapters/storage';
 import { expect, it } from 'vitest';
-import { LAST_RELEASE } from '../../scripts/releases.js';
 import { releasedBroker } from '../support/released-broker.js';
 import { drain, numbered, upTo } from '../support/storage.js';
 
-const openLast = await releasedBroker(LAST_RELEASE);
+const openReleased = await releasedBroker('159466fc');
 
 /** Both versions have stored messages, and the release has consumed the first 100. */
 async function afterRelease() {
   const [storage, options] = [memoryStorage(), { cluster: 'east', remotes: [] }];
-  const release = await (await openLast(storage, options)).createTopic('orders');
+  const release = await (await openReleased(storage, options)).createTopic('orders');
   const today = (await openBroker(storage, options)).openTopic('orders');
   for (const id of upTo(1_500)) await (id % 2 === 0 ? release : today).producer('app').send(numbered(id, 1));
   await consume(release, 100, (delivery) => delivery.acknowledge());
