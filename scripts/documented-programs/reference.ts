@@ -45,14 +45,26 @@ export async function checkSettings(trial: Trial): Promise<Outcome> {
   return { count: rows.length, faults };
 }
 
-/** A test keeps today's page of metrics equal to what the program serves. */
+/** Tests keep today's pages of metrics equal to what the program serves, and to what `observeCluster` reports. */
 export function checkMetrics({ chosen, installed }: Trial): Outcome {
-  const served = readFileSync(join(installed, 'docs/reference/metrics.md'), 'utf8');
+  const pageOf = (path: string) => readFileSync(join(installed, path), 'utf8');
+  const ofProgram = pageOf('docs/reference/metrics.md');
+  const ofCluster = prometheusNamesIn(pageOf('docs/library/replicate-cluster.md'));
+  const exists = (place: string, name: string) =>
+    place === 'deploy/cluster-alerts.yaml' ? ofCluster.includes(name) : ofProgram.includes(`\n| \`${name}\` |`);
   const queried = deployedMetrics(chosen);
   const faults = queried
-    .filter(({ name }) => !served.includes(`\n| \`${name}\` |`))
+    .filter(({ place, name }) => !exists(place, name))
     .map(({ place, name }) => `${place}: there is no metric ${name}`);
   return { count: queried.length, faults };
+}
+
+/** The page lists the names of OpenTelemetry. In Prometheus, they have underscores, and a counter ends in `_total`. */
+function prometheusNamesIn(page: string): string[] {
+  return Array.from(
+    page.matchAll(/^\| `(isthmus\.\S+)` \| (\w+)/gm),
+    ([, name = '', kind]) => name.replaceAll('.', '_') + (kind === 'counter' ? '_total' : ''),
+  );
 }
 
 /** The rows of the generated tables whose first column has this head. */

@@ -103,6 +103,11 @@ describe('the guard of the documented programs', { timeout: TIMEOUT_MS }, () => 
       fault: /^deploy\/alerts\.yaml: there is no metric isthmus_problem$/,
     },
     {
+      change: 'a metric of the alerts for clusters is renamed',
+      plant: [/^docs\/library\/replicate-cluster\.md$/, /`isthmus\.peer\.topics`/g, '`isthmus.peer.streams`'],
+      fault: /^deploy\/cluster-alerts\.yaml: there is no metric isthmus_peer_topics$/,
+    },
+    {
       change: 'a function that a snippet calls has another result',
       plant: [CODE, /^function formatShape\(\w+\) \{/m, '$& return "other";'],
       fault: /\.md:\d+: the snippet prints\n.*other.*but its page shows/s,
