@@ -288,7 +288,8 @@ it.each(RELEASES.slice(11))('messages that the audit of release %s could not ver
 );
 
 describe.each(RELEASES.slice(13))('the entry that a stop of release %s has left', { timeout: 60_000 }, (release) => {
-  const copiesOn = (broker: Broker) => topicOn(broker)?.ledgers.entries.flatMap(({ payloads }) => payloads);
+  const copiesOn = (broker: Broker) =>
+    topicOn(broker)?.ledgers.entries.flatMap(({ isMarker, payloads }) => (isMarker ? [] : payloads));
 
   it('is acknowledged without a second copy, and without a problem', () =>
     onSample(release, 'left', async ({ east, west }) => {

@@ -5,7 +5,8 @@ import { LAST_RELEASE } from '../../scripts/releases.js';
 import { forwardingOf } from './released-forwarding.js';
 
 const old = await forwardingOf(LAST_RELEASE);
-const versions = { old, today };
+const withoutFingerprints = await forwardingOf('159466fc');
+const versions = { old, today, withoutFingerprints };
 type Version = keyof typeof versions;
 const host = { hashOf: (hash: number) => hash, nowMs: 1 };
 
@@ -50,10 +51,21 @@ it.each([[[{ segmentId: 0, range: ALL }]], [{ partitions: 2 }]])(
   },
 );
 
-it('the last release splits a segment whose windows have fingerprints, and never gets the answer conflict', async () => {
+it.each(PAIRS)(
+  'a sender of %s gets the answer conflict from %s for other records under its last position',
+  async (sender, receiver) => {
+    const { stored, send } = storeOf([{ segmentId: 0, range: ALL }]);
+    await send('today', 'today', 0, [1]);
+    expect(await send(sender, receiver, 0, [2])).toBe('conflict');
+    expect(stored).toEqual([1]);
+  },
+);
+
+it('0.12.0 splits a segment whose windows have fingerprints, and never gets the answer conflict', async () => {
   const { windows, stored, send } = storeOf([{ segmentId: 0, range: ALL }]);
   await send('today', 'today', 0, [1]);
-  expect([await send('old', 'today', 0, [2]), await send('today', 'today', 0, [2])]).toEqual(['stored', 'conflict']);
-  [windows[0]] = old.inheritWindows([windows[0] ?? expect.unreachable()], ALL);
+  expect(await send('withoutFingerprints', 'today', 0, [2])).toBe('stored');
+  expect(await send('today', 'today', 0, [2])).toBe('conflict');
+  [windows[0]] = withoutFingerprints.inheritWindows([windows[0] ?? expect.unreachable()], ALL);
   expect([await send('today', 'today', 0, [1]), stored]).toEqual(['stored', [1]]);
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { sourceOf } from '../../scripts/package/sources.js';
-import { checkOut, LAST_RELEASE } from '../../scripts/releases.js';
+import { checkOut } from '../../scripts/releases.js';
 import { systemClock } from '../../src/platform/index.js';
 import { StateTopic } from '../../src/pulsar/adapter/state/index.js';
 import { memberKey, storeKey, subscriptionKey } from '../../src/pulsar/adapter/state/records.js';
@@ -19,9 +19,9 @@ import { stateWith } from './sample-state.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'isthmus-peers-'));
 afterAll(() => rmSync(folder, { recursive: true }));
-await checkOut(LAST_RELEASE, folder, 'src');
+await checkOut('159466fc', folder, 'src');
 
-/** A module of the last release, which runs on the packages of this repository. */
+/** A module of 0.12.0, which runs on the packages of this repository. */
 async function released<Module>(module: string): Promise<Module> {
   const path = `src/${sourceOf(folder, module)}.ts`;
   const outfile = join(folder, `${path}.mjs`);
@@ -59,7 +59,7 @@ function newStateTopic() {
   };
 }
 
-describe('the last release', () => {
+describe('release 0.12.0', () => {
   it('reads a failover record of today', async () => {
     const open = newStateTopic();
     const options = { cluster: 'west', topic: TOPIC, state: open(StateTopic, 'new') };

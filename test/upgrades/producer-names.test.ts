@@ -92,29 +92,33 @@ it('a name that 0.10.0 has left shrinks after a week without a send, and continu
   expect(await stored()).toEqual(upTo(151));
 });
 
-it('a name that the last release has shrunk gets no confirmation for other messages after a refusal', async () => {
-  const { clock, topics, stored } = await bothVersions();
-  for (const id of upTo(150)) await send(topics.release, id);
-  for (const days of [0, 7]) {
-    clock.aheadMs += days * 24 * 3_600_000;
-    await topics.release.prune();
-  }
-  for (const sequence of [1, 11, 150]) {
-    const reuse = topics.today.producer('shop').send(numbered(777, 1), { sequence });
-    await expect(reuse).rejects.toMatchObject({ code: 'invalidState' });
-  }
-  await send(topics.release, 150);
-  expect(await stored()).toEqual(upTo(151));
-});
+it.each(['159466fc', LAST_RELEASE] as const)(
+  'a name that release %s has shrunk gets no confirmation for other messages after a refusal',
+  async (release) => {
+    const { clock, topics, stored } = await bothVersions(await releasedBroker(release));
+    for (const id of upTo(150)) await send(topics.release, id);
+    for (const days of [0, 7]) {
+      clock.aheadMs += days * 24 * 3_600_000;
+      await topics.release.prune();
+    }
+    for (const sequence of [1, 11, 150]) {
+      const reuse = topics.today.producer('shop').send(numbered(777, 1), { sequence });
+      await expect(reuse).rejects.toMatchObject({ code: 'invalidState' });
+    }
+    await send(topics.release, 150);
+    expect(await stored()).toEqual(upTo(151));
+  },
+);
 
-it('the last release refuses reused numbers of a name that has shrunk today, and continues that name', async () => {
+it('0.12.0 refuses reused numbers of a name that has shrunk today, and continues that name', async () => {
   const { storage, clock, topics, stored } = await bothVersions();
   for (const id of upTo(150)) await send(topics.today, id);
   for (const days of [0, 7]) {
     clock.aheadMs += days * 24 * 3_600_000;
     await topics.today.prune();
   }
-  const topic = (await openLast(storage, { cluster: 'east', remotes: [] })).openTopic('orders');
+  const openReleased = await releasedBroker('159466fc');
+  const topic = (await openReleased(storage, { cluster: 'east', remotes: [] })).openTopic('orders');
   const reuse = topic.producer('shop').send(numbered(7, 1), { sequence: 1 });
   await expect(reuse).rejects.toMatchObject({ code: 'invalidState' });
   for (const id of upTo(151)) await send(topic, id, 2);

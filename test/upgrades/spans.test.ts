@@ -29,11 +29,14 @@ const firstRecords = (count: number) => byKey([...Array(count).keys()]);
 /** The releases that have `forwardLog`, and those that also have `forwardTopic`. */
 const [WITH_LOGS, WITH_TOPICS] = [RELEASES.slice(7), RELEASES.slice(8)];
 const old = await forwardingOf(LAST_RELEASE);
+const withoutFingerprints = await forwardingOf('159466fc');
 
-describe('the last release keeps the laws of today', () =>
-  testForwarding(old, (title, law) => {
-    if (!title.includes('the result conflict')) return it(title, law);
-    it('the last release confirms other records under the last position, and the laws find that', () =>
+describe('the last release keeps the laws of today', () => testForwarding(old, (title, law) => it(title, law)));
+
+describe('release 0.12.0', () =>
+  testForwarding(withoutFingerprints, (title, law) => {
+    if (!title.includes('the result conflict')) return;
+    it('confirms other records under the last position, and the laws find that', () =>
       expect(async () => law()).rejects.toThrow('a batch with dropped records gets a wrong result'));
   }));
 

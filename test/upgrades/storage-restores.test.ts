@@ -1,13 +1,19 @@
 /** Pruning and restores on storages that the last release has written, while one cluster after the other is upgraded. */
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { installRelease, LAST_RELEASE } from '../../scripts/releases.js';
+import { installRelease, LAST_RELEASE, type Release } from '../../scripts/releases.js';
 import { restoreStage, TODAY, type Version } from '../supervisor/adapters/storage/restore-stage.js';
 import { upTo } from '../support/storage.js';
 
-const dist = join(await installRelease(LAST_RELEASE), 'node_modules/isthmus/dist');
-const modules = ['.', 'adapters/storage'].map((name) => import(join(dist, name, 'index.js')));
-const RELEASE: Version = Object.assign({}, ...(await Promise.all(modules)));
+async function versionOf(release: Release): Promise<Version> {
+  const dist = join(await installRelease(release), 'node_modules/isthmus/dist');
+  const modules = ['.', 'adapters/storage'].map((name) => import(join(dist, name, 'index.js')));
+  return Object.assign({}, ...(await Promise.all(modules)));
+}
+
+const RELEASE = await versionOf(LAST_RELEASE);
+/** It prunes replicated entries at once, and stores no checks. */
+const WITHOUT_CHECKS = await versionOf('159466fc');
 const released = { east: RELEASE, west: RELEASE };
 
 it.each([
@@ -32,21 +38,24 @@ it.each([
   expect(stage.codes()).toEqual([]);
 });
 
-it('prune keeps the entries that the release has replicated, until a check has found their copies', async () => {
-  const stage = await restoreStage({ versions: released });
+it.each([
+  ['0.12.0', WITHOUT_CHECKS],
+  ['the last release', RELEASE],
+])('prune keeps the entries that %s has replicated, until a check has found their copies', async (_, version) => {
+  const stage = await restoreStage({ versions: { east: version, west: version } });
   const failOver = stage.backUp('west');
   await stage.send(10);
   await stage.advance(3);
   await stage.stop();
   await failOver();
-  await stage.start({ east: TODAY, west: RELEASE });
+  await stage.start({ east: TODAY, west: version });
   await stage.prune();
   await stage.advance(30);
   expect(await stage.stored('west')).toEqual(upTo(10));
 });
 
-it('a restore is reported if it loses copies of a segment that the release has pruned', async () => {
-  const stage = await restoreStage({ versions: released, segments: 2 });
+it('a restore is reported if it loses copies of a segment that 0.12.0 has pruned', async () => {
+  const stage = await restoreStage({ versions: { east: WITHOUT_CHECKS, west: WITHOUT_CHECKS }, segments: 2 });
   await stage.send(10);
   await stage.advance(3);
   const restore = stage.backUp('west');
