@@ -132,7 +132,7 @@ export class Cluster {
     return rounds.flatMap((round) => {
       const messages = KEYS.flatMap((key) => FORMAT.decode(`${key}=${this.name}-${round}`));
       return layout.active.flatMap(({ segmentId, range }) => {
-        const own = messages.filter(({ segmentHash }) => segmentHash >= range.start && segmentHash <= range.end);
+        const own = messages.filter(({ segmentHash = 0 }) => segmentHash >= range.start && segmentHash <= range.end);
         if (own.length === 0) return [];
         const position = this.store.produce(topic, FORMAT.encode(own), segmentId);
         this.#replication?.wake(topic, segmentId);

@@ -1,4 +1,4 @@
-/** The store of a cluster as JSON. The state, the records and the layouts are the texts that its library has made. */
+/** The store of a cluster as JSON. The state, the records and the layouts have the form that its library has given them. */
 import type { Cluster } from './mixed-clusters.js';
 
 interface SampleSegment {
@@ -17,7 +17,7 @@ interface SampleTopic {
   readonly name: string;
   readonly exists: boolean;
   readonly generation: number;
-  readonly layout: string | undefined;
+  readonly layout: object | undefined;
   readonly records: Readonly<Record<string, string>>;
   readonly segments: readonly SampleSegment[];
 }
