@@ -1,6 +1,7 @@
 /** The format, the transport and the options of `replicateCluster` and its receiver. */
 import type { Caps } from '../../modules/merge-rule/internal.js';
 import type { RebatchBudget, Wait } from '../send-queue/index.js';
+import type { ReceiverStatus } from './receiver-status.js';
 import type { ClusterReportListener } from './status.js';
 
 /** The format of your batches. Only a topic with several segments or buckets needs `decode` and `encode`. */
@@ -27,6 +28,11 @@ export type ClusterResponse = string;
 
 /** Answers the request of another cluster. It rejects only if the request is malformed or is for another cluster. */
 export type Receive<Data> = (request: ClusterRequest<Data>) => Promise<ClusterResponse>;
+
+/** A `Receive` that also says what it has got from each sender. */
+export interface Receiver<Data> extends Receive<Data> {
+  status(): ReceiverStatus;
+}
 
 /** Another cluster, to which this cluster sends the messages of its own producers. */
 export interface Peer<Data> {
@@ -60,6 +66,11 @@ export interface ReplicateClusterOptions<Data, Message> extends ReceiverOptions 
   readonly signal?: { readonly aborted: boolean } | undefined;
   /** With false, this cluster creates no topic on its peers, and a topic waits until the peer has it. Default true. */
   readonly createTopics?: boolean | undefined;
+  /**
+   * The clusters that send to this cluster, and need none of its messages. While any other sender is no peer, the messages of this cluster's
+   * own producers do not become deletable. A name that is also a peer stays a peer. Default: none.
+   */
+  readonly receivesOnlyFrom?: readonly string[] | undefined;
   /** The most segments and buckets that this cluster asks for in one topic. It accepts more from its peers. Default 64 and 16. */
   readonly caps?: Caps | undefined;
   /** A segment pauses while its re-batching has used up this budget, such as a `RateBudget`. Default: no limit. */

@@ -4,6 +4,7 @@ import { isInvalidSetup, type Search, type Shrinking } from '../histories/search
 import { check } from '../suite/index.js';
 import { historyOf } from './courses.js';
 import { CLUSTERS, type ClusterName, type Habits, type History, type Hook, KEYS, type Step } from './history.js';
+import { checkLives, surveyLives } from './lives.js';
 import { type BrokerFactory, type BrokerSetup, type BrokerTopics, checkSetup } from './setup.js';
 import { describeHistory, RULES } from './words.js';
 import { BrokerWorld } from './world.js';
@@ -17,12 +18,16 @@ const TICK_MS = { withWait: 25, withOwnTimers: 2 };
  */
 const LARGE = { padding: '€'.repeat(40_000), size: '120 kB' };
 
+/** A sender stores its progress within a second of a copy. */
+const PROGRESS_STORED = { ticks: 10, tickMs: 250 };
+
 /** `lacking` has the names of the missing hooks. Rejects if the broker fails without any fault. */
 export async function searchOn(
   setup: BrokerFactory<object>,
 ): Promise<{ search: Search<History>; lacking: readonly Hook[] }> {
   const habits = await survey(setup);
   const { lacking } = habits;
+  if (!lacking.includes('life')) await tryLives(setup, habits);
   await tryLargeMessages(setup, habits);
   if (!lacking.includes('expire')) await tryHarmlessRetention(setup, habits);
   const search: Search<History> = {
@@ -77,6 +82,7 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits> {
     const { pace, clusters } = world;
     const { east } = clusters;
     for (const cluster of CLUSTERS) await clusters[cluster].produce(KEYS);
+    const lackingOfLives = await surveyLives(east);
     await world.catchUp();
 
     // Now the senders know their destinations, so most of the next requests carry copies.
@@ -95,6 +101,7 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits> {
         ...(['reshape', 'prune', 'expire'] as const).filter((hook) => !east.has(hook)),
         ...lackingOfTopics(east.topics),
         ...(['intercept', 'interceptDecode', 'backUp', 'pauseReplica'] as const).filter((hook) => !east.setup[hook]),
+        ...lackingOfLives,
       ],
     };
   });
@@ -105,6 +112,12 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits> {
 function lackingOfTopics(topics: BrokerTopics | undefined): Hook[] {
   if (topics === undefined) return ['topics'];
   return topics.delete === undefined ? ['deleteTopic'] : [];
+}
+
+/** A wrong life loses messages only together with a clone or a wrong clock, which no history has. So the test looks at the store itself. */
+async function tryLives(setup: BrokerFactory<object>, habits: Habits): Promise<void> {
+  const outcome = await inWorld(setup, habits, false, checkLives);
+  if ('error' in outcome) throw outcome.error;
 }
 
 /** What `produce` accepts must also arrive. The histories have only small messages, which keeps them fast. */
@@ -129,6 +142,9 @@ async function tryHarmlessRetention(setup: BrokerFactory<object>, habits: Habits
     const step = { cluster: 'east', peer: 'west', pause: 'none' } as const;
     await east.produce(KEYS);
     await world.catchUp();
+    // A restart may begin a new life. Only the stored progress then proves the copies, so the sender needs the time to store it.
+    const hasLife = east.stores !== undefined && !habits.lacking.includes('life');
+    for (let i = 0; hasLife && i < PROGRESS_STORED.ticks; i++) await world.pace.tick(PROGRESS_STORED.tickMs);
     // After its restart, the loop must read the second write, which west lacks, from the store.
     await world.follow([
       { ...step, type: 'cut' },

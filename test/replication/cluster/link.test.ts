@@ -12,6 +12,10 @@ import { copiesOf, PRODUCER, runsOf, SOURCES } from './jobs.js';
 import { MemoryStore } from './memory-store.js';
 
 class Clock extends Tasks<never, object> {
+  get elapsedMs(): number {
+    return this.nowMs;
+  }
+
   report(): never {
     throw new Error('a link makes no reports through its clock');
   }
@@ -31,7 +35,7 @@ function linked(options: Partial<LinkOptions<string>> = {}) {
   const clock = new Clock({ wait: time.wait, onError: () => {} });
   clock.keepTime();
   const store = new MemoryStore<string>();
-  const receive = createReceiver(store, { cluster: 'west', now: () => time.nowMs });
+  const receive: Receive<string> = createReceiver(store, { cluster: 'west', now: () => time.nowMs });
   const requests: ClusterRequest<string>[] = [];
   const states: string[] = [];
   const reports: unknown[] = [];

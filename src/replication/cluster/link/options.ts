@@ -2,7 +2,9 @@
 import type { CallFacts, Tasks } from '../../../modules/tasks/index.js';
 import type { Now, Receive } from '../options.js';
 
-export type LinkClock = Pick<Tasks<unknown, CallFacts>, 'nowMs' | 'isOver' | 'sleep' | 'start'>;
+export type LinkClock = Pick<Tasks<unknown, CallFacts>, 'nowMs' | 'isOver' | 'sleep' | 'start'> & {
+  readonly elapsedMs: number;
+};
 
 /** A peer is `unreachable` after several failed probes in a row, also if only its store fails. */
 export type LinkState = 'starting' | 'connected' | 'unreachable';
@@ -14,6 +16,8 @@ export interface LinkOptions<Data> {
   /** Counts the batches, and 256 bytes for each copy. A larger batch travels alone. */
   readonly maxRequestBytes: number;
   readonly maxBytesPerSecond?: number | undefined;
+  /** The id of the peer's join at the latest message, which each probe names. */
+  readonly joinId?: string | undefined;
   readonly clock: LinkClock;
   /** It measures a request more exactly than the ticks of the clock, but it can jump or stand still. */
   readonly now: Now;
