@@ -8,6 +8,8 @@ import { fillStore, sampleOf } from './sample-stores.js';
 const RELEASED = await libraryOf(LAST_RELEASE);
 const VERSION = VERSIONS[LAST_RELEASE];
 const MINUTE_MS = 60_000;
+/** The lag of an idle topic is the time since its last poll. */
+const POLL_MS = 1_000;
 /** A needless report could come from the slowest timer, the question for generations every ten minutes. */
 const QUIET_MS = 11 * MINUTE_MS;
 /** With `QUIET_MS`, it outlasts the 15 minutes for which `sourceRestored` keeps a cluster unhealthy. */
@@ -50,9 +52,7 @@ function newPair(hasLives: boolean) {
       for (const cluster of all) await settle(cluster.replication.untilAllCopied());
       await pass(QUIET_MS);
       for (const cluster of all) {
-        const status = cluster.replication.status();
-        expect(status.problems, cluster.name).toEqual([]);
-        expect(status, cluster.name).toMatchObject({ health: 'healthy', peers: [{ lagMs: 0 }] });
+        expectCaughtUp(cluster);
         expect(keptBatchesOf(cluster), cluster.name).toEqual([]);
       }
     },
@@ -64,6 +64,13 @@ function newPair(hasLives: boolean) {
     /** Each code that a cluster has reported, once. */
     codes: () => ({ old: [...new Set(old.codes())], next: [...new Set(next.codes())] }),
   };
+}
+
+function expectCaughtUp({ name, replication }: Cluster): void {
+  const status = replication.status();
+  expect(status.problems, name).toEqual([]);
+  expect(status, name).toMatchObject({ health: 'healthy', peers: [{ state: 'connected', topics: { caughtUp: 1 } }] });
+  expect(status.peers[0]?.lagMs, name).toBeLessThanOrEqual(POLL_MS);
 }
 
 /** The batches of the cluster's own producers that it may not delete yet. */
@@ -269,7 +276,7 @@ describe(`a cluster of ${VERSION} and a new one copy in both directions`, () => 
         await pair.pass(QUIET_MS);
 
         pair.expectRounds({ [side]: upTo(20) });
-        expect(pair[side].replication.status()).toMatchObject({ health: 'healthy', peers: [{ lagMs: 0 }] });
+        expectCaughtUp(pair[side]);
         expect(pair.codes()).toEqual(NO_REPORTS);
       },
     );
