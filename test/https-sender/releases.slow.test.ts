@@ -128,6 +128,8 @@ describe('what earlier releases stored', () => {
     ['unlinked', 'dd2ca7a3'],
     ['program', '159466fc'],
     ['unlinked', '159466fc'],
+    ['program', 'be86a2d2'],
+    ['unlinked', 'be86a2d2'],
   ] as const)('the folder %s of %s sends its whole backlog once', async (name, release) => {
     const target = await fakeTarget();
     const remote = { url: target.url, caPem: target.caPem, topic: 'orders', ...target.credential };

@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { openPostgresDestination } from 'isthmus/adapters/postgres';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startRelay } from '../../../scripts/postgres/faults.js';
-import { installRelease, LAST_RELEASE } from '../../../scripts/releases.js';
+import { installRelease, LAST_RELEASE, type Release } from '../../../scripts/releases.js';
 import { systemClock } from '../../../src/platform/index.js';
 import {
   changed,
@@ -31,8 +31,8 @@ const LOSSES: [string, string, Partial<Options>][] = [
   ['another name', 'select', { name: 'other' }],
 ];
 
-async function releasedOpen(): Promise<typeof openPostgresDestination> {
-  const file = join(await installRelease(LAST_RELEASE), 'node_modules/isthmus/dist/adapters/postgres/index.js');
+async function releasedOpen(release: Release = LAST_RELEASE): Promise<typeof openPostgresDestination> {
+  const file = join(await installRelease(release), 'node_modules/isthmus/dist/adapters/postgres/index.js');
   return (await import(file)).openPostgresDestination;
 }
 
@@ -40,8 +40,8 @@ describe('a program without startsEmpty', () => {
   const WITHOUT = { startsEmpty: undefined as never };
   const MISSING = { code: 'invalidState', message: expect.stringContaining('startsEmpty is missing') };
 
-  it.each(LOSSES)('continues a copy of the last release, and is refused after %s', async (_, fault, options) => {
-    const openOld = await releasedOpen();
+  it.each(LOSSES)('continues a copy of 0.12.0, and is refused after %s', async (_, fault, options) => {
+    const openOld = await releasedOpen('159466fc');
     await offer(await openOld(poolOf(stage.url), { ...OPTIONS, ...WITHOUT }), ordersOf(500));
     await offer(await open(stage.url, WITHOUT), ordersOf(1_000));
     await stage.sql(fault);

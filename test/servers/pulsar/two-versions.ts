@@ -72,9 +72,8 @@ const [PROCESSED, OPEN] = [200, 100];
 export async function expectSharedFailover(stage: Stage, installed: { near: string; far: string }): Promise<void> {
   const { a, b } = stage;
   const topic = await stage.topic('versions-failover', 2);
-  // The last release needs the subscription on the standby, and today's program creates it there.
-  const prepared = installed.near === installedIn() ? [a] : [a, b];
-  for (const { admin } of prepared) expectOk(await admin.putSubscription(topic, BILLING, 'STREAM'));
+  // The program creates the subscription on the standby.
+  expectOk(await a.admin.putSubscription(topic, BILLING, 'STREAM'));
   const start = async (name: 'near' | 'far', nearCluster: string) => {
     const more = {
       nearCluster,

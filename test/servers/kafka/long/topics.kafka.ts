@@ -164,7 +164,7 @@ it('processes of the last release share their windows and their group with new o
   let leader = stage.copy({ group: 'shop' }, released);
   await stage.send(1_000, { transaction: 'commit' });
   expect(await stage.verdict()).toEqual(EXACT);
-  expect(await marks()).toHaveLength(3);
+  expect(await marks()).toHaveLength(4);
 
   // Each release leads the group once, for longer than a member needs to suspect another destination.
   for (const program of [undefined, released]) {

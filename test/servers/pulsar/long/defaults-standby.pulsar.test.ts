@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { replicatedNamespace, sharedTenant } from '../../../../scripts/real-brokers/replicating.js';
 import { installedIn, ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { installRelease, LAST_RELEASE } from '../../../../scripts/releases.js';
+import { installRelease } from '../../../../scripts/releases.js';
 import type { StatusDocument } from '../../../../src/pulsar/cli/status/index.js';
 import { Judge } from '../judge/index.js';
 import { waitFor } from '../scenario.js';
@@ -198,12 +198,12 @@ describe.each([
     expect((await isthmus.status()).problems).toEqual([]);
   });
 
-  it('an installation of the last release is upgraded under traffic without a command or an alarm, and a failover repeats no more', async () => {
+  it('an installation of 0.12.0 is upgraded under traffic without a command or an alarm, and a failover repeats no more', async () => {
     const { a, b } = stage;
     const topic = await create(`${TENANT}/upgrade-${kind}`);
-    // The last release takes this subscription over. Only its stored role lets today's program go on with it.
+    // 0.12.0 takes this subscription over. Only its stored role lets today's program go on with it.
     for (const side of [a, b]) await topic.subscribe(side);
-    const old = await start(topic, await installRelease(LAST_RELEASE));
+    const old = await start(topic, await installRelease('159466fc'));
     /** Resolves when the mirror has no processed message left, so that a failover would repeat none. */
     const untilNoRepeat = async (isthmus: ReplicatorProcess) => {
       await waitFor('the mirror has followed', async () => (await topic.backlog(b)) === 0, 150_000);
