@@ -31,7 +31,7 @@ export type { MetricCallback, MetricMeter, MetricObserver, MetricOptions, Remove
 export { type MessageHashes, type PlannedPart, type PlanPartsOptions, planParts } from '../modules/re-batcher/index.js';
 export { bucketHash, type HashRange, hashKey, segmentHash } from '../modules/ring/index.js';
 export { RateBudget, type RateBudgetOptions } from './cluster/budget.js';
-export { createTopic, deleteTopic, raiseGeneration } from './cluster/generations/index.js';
+export { createTopic, type DeleteTopicOptions, deleteTopic, raiseGeneration } from './cluster/generations/index.js';
 export {
   type HashedMemoryMessage,
   type MemoryBatch,

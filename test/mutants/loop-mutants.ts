@@ -28,7 +28,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'the evidence is not stored',
-    'loop/progress.ts',
+    'loop/progress-format.ts',
     'evidence: evidence.map(formatProof) }',
     'evidence: [] }',
     RESTORES,
@@ -92,7 +92,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'progress names its segment by the id alone',
-    'loop/progress.ts',
+    'loop/progress-format.ts',
     'json.producer !== undefined && json.producer !== producer',
     'false',
     RESTORES,
@@ -138,7 +138,14 @@ const ROWS: readonly Row[] = [
     RESTORES,
     'before the first copy of a child',
   ],
-  ['a child inherits only from its parent', 'loop/progress.ts', ', ...inherited];', '];', RESTORES, 'a grandparent'],
+  [
+    'a child inherits only from its parent',
+    'loop/progress.ts',
+    'keyIn(producer, life)), inherited);',
+    'keyIn(producer, life)), [] as typeof inherited);',
+    RESTORES,
+    'a grandparent',
+  ],
   [
     'a dropped queue goes on',
     'loop/segment-sender.ts',
@@ -183,7 +190,7 @@ const ROWS: readonly Row[] = [
   [
     'positions return unreported',
     'loop/source-watch.ts',
-    'if (this.#hole !== undefined) await this.#checkHole(this.#hole);',
+    'if (this.#hole !== undefined) await this.drops.checkHole();',
     '',
     RESTORES,
     'whose positions return',
@@ -398,7 +405,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'progress without heals counts as unreleased',
-    'loop/progress.ts',
+    'loop/progress-format.ts',
     'heals === undefined ?',
     'false ?',
     RETENTION,
@@ -430,7 +437,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'the end before a skip is not stored',
-    'loop/progress.ts',
+    'loop/progress-format.ts',
     '...(beforeAdvance !== undefined && { beforeAdvance: formatCheckpoint(beforeAdvance) }),',
     '',
     SKIPPED,

@@ -363,3 +363,39 @@ describe.each([
     expect(codes()).toEqual(NO_REPORTS);
   });
 });
+
+describe(`a rollback to ${VERSION}`, () => {
+  it('goes on from the records of a store without a life, also after a forgotten peer was added', async () => {
+    const { old, next, start, traffic, pass, expectRounds, settle } = newPair(false);
+    await start();
+    next.startReceiver();
+    await traffic(10, [old]);
+    next.start([]);
+    await traffic(10, [next]);
+    await pass(10_000);
+    await settle(next.replication.addPeer('old', next.peer('old')));
+    await settle(next.replication.untilAllCopied());
+    await pass(10_000);
+
+    next.library = RELEASED;
+    next.start();
+    await traffic(10);
+    await pass(QUIET_MS);
+    expectRounds({ old: [...upTo(10), ...upTo(30).slice(20)], next: upTo(30).slice(10) });
+    expect(next.codes()).toEqual([]);
+    expect(next.replication.status().health).toBe('healthy');
+  });
+
+  it('refuses the progress of a life, and sends no batch a second time', async () => {
+    const { next, start, traffic, pass, expectCopied, expectRounds } = newPair(true);
+    await start();
+    await traffic(10, [next]);
+    await expectCopied();
+
+    next.library = RELEASED;
+    next.start();
+    await pass(MINUTE_MS);
+    expect(next.reports.map(({ message }) => message).join()).toMatch(/the stored progress.* version/);
+    expectRounds({ next: upTo(10) });
+  });
+});

@@ -31,6 +31,12 @@ export async function createInGeneration<Data>(
   return expectFacts(topic, { exists: true, generation }, 'createTopic');
 }
 
+/** The third argument of {@link deleteTopic}. */
+export interface DeleteTopicOptions {
+  /** The generation that the call ends. */
+  readonly generation: number;
+}
+
 /**
  * Deletes a topic on this cluster, and raises the generation of its name in the same transaction, so that no peer brings its messages
  * back. Any process of the cluster can call it.
@@ -44,7 +50,7 @@ export async function createInGeneration<Data>(
 export async function deleteTopic<Data>(
   store: ClusterStore<Data>,
   name: string,
-  options?: { readonly generation: number },
+  options?: DeleteTopicOptions,
 ): Promise<void> {
   checkTarget(store, name);
   if (options !== undefined) {
