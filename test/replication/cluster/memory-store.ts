@@ -68,6 +68,8 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   life: string | undefined;
   /** How far the clock of this store is ahead of `now`. */
   skewMs = 0;
+  /** The topics that `listTopics` leaves out. */
+  readonly unlisted = new Set<string>();
   #topics = new Map<string, MemoryTopic<Data>>();
   /** The end of the last transaction of each topic. */
   readonly #locks = new Map<string, Promise<unknown>>();
@@ -166,7 +168,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
 
   listTopics(): Promise<readonly string[]> {
     return this.#call('listTopics', undefined, () => {
-      return [...this.#topics.keys()].filter((name) => this.#topics.get(name)?.exists);
+      return [...this.#topics.keys()].filter((name) => this.#topics.get(name)?.exists && !this.unlisted.has(name));
     });
   }
 

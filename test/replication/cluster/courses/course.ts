@@ -2,6 +2,7 @@
 import { replicateCluster } from '../../../../src/replication/index.js';
 import { Events } from './events.js';
 import type { Replicate } from './host.js';
+import { isOn } from './switches.js';
 import { World } from './world.js';
 
 const ROUNDS = 12;
@@ -27,10 +28,10 @@ export async function runCourse(
 ): Promise<Outcome> {
   const world = new World(seed, replicate);
   const clusters = world.hosts.map((host) => new Events(world, host));
-  await runRounds(world, clusters);
-  await calmDown(world, clusters, calmMs);
+  const clone = await runRounds(world, clusters);
+  await calmDown(world, clusters, clone, calmMs);
   world.judge.judgeEnd();
-  for (const host of world.hosts) host.crash();
+  for (const host of world.senders) host.crash();
   const { complaints, counts } = world.judge;
   counts.set('seconds', Math.round(world.elapsedMs / 1000));
   counts.set(
@@ -40,18 +41,25 @@ export async function runCourse(
   return { complaints: [...complaints], story: world.story, counts };
 }
 
-async function runRounds(world: World, clusters: readonly Events[]): Promise<void> {
+/** Returns the clone, if the course has one. */
+async function runRounds(world: World, clusters: readonly Events[]): Promise<Events | undefined> {
   const { dice, topics } = world;
   // An event happens to a cluster in one of so many rounds. Each course leaves some events out.
   const often = (rounds: number, inOneOf = 2) => {
-    const isOn = dice.oneIn(inOneOf);
-    return () => isOn && dice.oneIn(rounds);
+    const happens = dice.oneIn(inOneOf);
+    return () => happens && dice.oneIn(rounds);
   };
   const [crashes, deletes, deletesEarly, poisons] = [often(8), often(10), often(5, 3), often(4, 3)];
   const [storeFails, networkFails, pauses, leaves] = [often(8), often(4), often(10), often(12, 4)];
   const [reshapes, clockMoves] = [often(dice.pick([2, 5, 20]), 1), often(10, 3)];
   const failing = dice.oneIn(3) ? [] : clusters.filter(() => !dice.oneIn(3));
-  const quietRound = dice.below(4 * ROUNDS);
+  const [changesLife, unlists] = [often(8, world.lives === 'later' ? 1 : 2), often(10, 5)];
+  const hasLateClocks = dice.oneIn(2) && isOn('lateClocks');
+  const cloneRound = dice.below(4 * ROUNDS);
+  // Only a quiet time releases the batches that a forgotten peer needs.
+  const forgets = world.hosts.some(({ memberships }) => memberships.some(({ isOverlooked }) => isOverlooked));
+  const quietRound = dice.below((forgets ? 2 : 4) * ROUNDS);
+  let clone: Events | undefined;
 
   for (const cluster of clusters) {
     cluster.host.site.isStrict = dice.oneIn(2);
@@ -61,7 +69,9 @@ async function runRounds(world: World, clusters: readonly Events[]): Promise<voi
   for (let round = 0; round < ROUNDS; round++) {
     for (const cluster of clusters) {
       // A failover takes time, so that the next position is after those that it has lost.
-      if (failing.includes(cluster) && dice.oneIn(7) && cluster.failOver()) await pass(world, 20);
+      const failsOver = failing.includes(cluster) && dice.oneIn(7);
+      if (failsOver && cluster.failOver(hasLateClocks && dice.oneIn(2))) await pass(world, 20);
+      if (changesLife() && world.lives !== 'never') cluster.beginLife();
       if (round === 0 || dice.oneIn(2)) cluster.start();
       if (dice.oneIn(4)) cluster.create();
       if (deletes()) deleteSomewhere(world, clusters);
@@ -74,20 +84,33 @@ async function runRounds(world: World, clusters: readonly Events[]): Promise<voi
       if (dice.oneIn(2)) cluster.retain();
       if (dice.oneIn(12)) cluster.awaitOldWrite();
       if (dice.oneIn(12)) cluster.awaitAll();
-      if (dice.oneIn(4)) cluster.join();
+      if (dice.oneIn(4)) cluster.joinAny();
       if (leaves()) cluster.leave();
+      if (unlists() && isOn('unlisting')) cluster.unlist();
       if (pauses()) cluster.pause();
       if (storeFails()) cluster.troubleStore();
       if (networkFails()) cluster.troubleNetwork();
       if (dice.oneIn(5)) cluster.deliverLate();
-      if (clockMoves()) cluster.moveClock(!failing.includes(cluster));
+      if (clockMoves()) cluster.moveClock(hasLateClocks || !failing.includes(cluster));
       if (dice.oneIn(2)) await pass(world, dice.ms(200));
       if (failing.includes(cluster)) cluster.host.site.keepReplica();
       if (crashes()) cluster.crash();
     }
+    if (round >= cloneRound && isOn('clones')) clone ??= dice.pick(clusters)?.clone();
+    if (clone?.host.replication !== undefined) useClone(world, clone);
     if (round === quietRound) await beQuiet(world, clusters, failing);
     else await pass(world, dice.ms(dice.oneIn(6) ? 5_000 : 600));
   }
+  return clone;
+}
+
+function useClone({ dice }: World, clone: Events): void {
+  for (let count = dice.below(4); count > 0; count--) clone.produce();
+  if (dice.oneIn(6)) clone.changeLayout();
+  if (dice.oneIn(12)) clone.awaitAll();
+  if (dice.oneIn(8)) clone.troubleNetwork();
+  if (dice.oneIn(5)) clone.deliverLate();
+  if (dice.oneIn(10)) clone.stop();
 }
 
 /** The hosts delete as soon as they may, and the replicas lag as far as they may. */
@@ -111,17 +134,23 @@ function deleteSomewhere({ dice, topics }: World, clusters: readonly Events[]): 
   }
 }
 
-async function calmDown(world: World, clusters: readonly Events[], calmMs: number): Promise<void> {
+async function calmDown(
+  world: World,
+  clusters: readonly Events[],
+  clone: Events | undefined,
+  calmMs: number,
+): Promise<void> {
   world.tell('the faults end');
-  for (const cluster of clusters) {
-    cluster.start();
-    cluster.host.site.endFaults();
-    for (const { route } of cluster.host.memberships) route.endFaults();
+  for (const cluster of clusters) cluster.start();
+  for (const { site, memberships } of world.senders) {
+    site.endFaults();
+    for (const { route } of memberships) route.endFaults();
   }
   const endMs = world.time.nowMs + calmMs;
   // Late requests must also do no harm when all is caught up.
   for (let calmLooks = 0; calmLooks < 3 && world.time.nowMs < endMs;) {
     followAdvice(world, clusters);
+    if (clone !== undefined) drainClone(world, clone);
     await pass(world, LOOK_EVERY_MS);
     if (world.judge.unfinished().length > 0) continue;
     if (++calmLooks === 1) for (const cluster of clusters) cluster.deliverLate();
@@ -141,6 +170,13 @@ function followAdvice({ topics, hosts }: World, clusters: readonly Events[]): vo
     cluster.resumeAll();
     cluster.skipBlocked();
   }
+}
+
+/** The operator stops a clone when the peers have its writes. */
+function drainClone({ judge }: World, clone: Events): void {
+  if (judge.missing(clone.host).length === 0) clone.stop();
+  clone.resumeAll();
+  clone.skipBlocked();
 }
 
 async function pass({ time, judge }: World, ms: number): Promise<void> {

@@ -4,6 +4,7 @@ import { createLayout, type Segment } from '../../../../src/modules/layout/index
 import type { ClusterReplication } from '../../../../src/replication/index.js';
 import { FORMAT } from '../stage.js';
 import type { Host } from './host.js';
+import type { Membership } from './membership.js';
 import { isUpTo, POISON, type Written } from './site.js';
 import { HOUR_MS, type World } from './world.js';
 
@@ -52,7 +53,7 @@ export class Events {
     const segmentId = segment?.segmentId ?? 0;
     const position = site.store.produce(name, messages.join(','), segmentId);
     const duties = new Map(memberships.map(({ peer, dutyOfNewWrite }) => [peer, dutyOfNewWrite]));
-    const place = { origin: site, topic, segmentId, position };
+    const place = { origin: site, topic, segmentId, position, life: site.store.life };
     const write: Written = { ...place, messages, number, atMs: time.nowMs, duties, skippedFor: new Set() };
     site.writes.push(write);
     judge.takeWrite(write);
@@ -105,7 +106,9 @@ export class Events {
         const upTo = replication.deletableUpTo(topic, segmentId);
         const [first] = site.store.batches(name, segmentId);
         if (upTo === undefined || first === undefined || !isUpTo(first.position, upTo)) continue;
+        const kept = site.writes.filter((write) => write.topic.name === name && site.keeps(write));
         site.store.trim(name, upTo, segmentId);
+        for (const write of kept) if (!site.keeps(write)) this.world.judge.takeRelease(this.host, write);
         for (const membership of this.host.memberships) membership.takeDeletion();
         this.#tell(`deletes ${name}, segment ${segmentId}, up to ${formatSourcePosition(upTo)}, as allowed`);
         this.world.judge.count('allowed deletions');
@@ -149,24 +152,59 @@ export class Events {
     this.host.start();
   }
 
-  /** Returns false if the cluster has no replica. */
-  failOver(): boolean {
+  /** A store that has named no life so far begins to do so. */
+  beginLife(): void {
+    const { site } = this.host;
+    site.beginLife();
+    this.#tell(`begins the life ${site.store.life}`);
+    this.world.judge.count('needless lives');
+  }
+
+  /** Somebody starts a copy of the store, with the same configuration. Returns undefined while a peer joins or leaves. */
+  clone(): Events | undefined {
+    const { world, host } = this;
+    if (!host.memberships.every(({ isSettled }) => isSettled)) return undefined;
+    const clone = new Events(world, world.addClone(host));
+    world.judge.count('clones');
+    if (world.dice.oneIn(2)) clone.moveClock(true);
+    clone.start();
+    return clone;
+  }
+
+  /** Ends a clone for good. */
+  stop(): void {
+    if (this.host.replication === undefined) return;
+    this.#tell('is stopped');
+    this.host.crash();
+  }
+
+  /** Leaves a topic out of `listTopics` for a while. A join would not see that topic. */
+  unlist(): void {
+    const { site, memberships } = this.host;
+    const name = this.#anyTopic();
+    if (!site.lists(name) || memberships.some(({ state }) => state !== 'in')) return;
+    const ms = this.#duration();
+    site.store.unlisted.add(name);
+    this.world.unlisted.add(name);
+    this.#tell(`does not list ${name} for ${ms} ms`);
+    this.world.time.schedule(ms, () => site.relist(name));
+  }
+
+  /** Returns false if the cluster has no replica. The clock of that replica can be behind. */
+  failOver(isBehind: boolean): boolean {
     const { dice, time } = this.world;
     const backToMs = this.host.site.failOver();
     if (backToMs === undefined) return false;
     this.#tell(`fails over, and loses ${(time.nowMs - backToMs) / 1000} s`);
+    if (isBehind) this.#moveClockBy(-this.#clockStep());
     for (const membership of this.host.memberships) membership.takeFailover(backToMs);
     this.host.takeFailover();
     if (dice.oneIn(3)) this.crash();
     return true;
   }
 
-  /** `nextPosition` promises nothing for a failover to a clock that was set back. */
   moveClock(mayGoBack: boolean): void {
-    const { dice } = this.world;
-    const ms = dice.pick([dice.below(5_000), dice.below(HOUR_MS)]) * (mayGoBack && dice.oneIn(2) ? -1 : 1);
-    this.host.site.skewMs += ms;
-    this.#tell(`moves its clock by ${ms} ms`);
+    this.#moveClockBy(this.#clockStep() * (mayGoBack && this.world.dice.oneIn(2) ? -1 : 1));
   }
 
   troubleStore(): void {
@@ -216,7 +254,12 @@ export class Events {
     }
   }
 
-  join(membership = this.#anyMembership()): void {
+  joinAny(): void {
+    const membership = this.#anyMembership();
+    if (!membership.isOverlooked) this.join(membership);
+  }
+
+  join(membership: Membership): void {
     const { replication } = this.host;
     if (replication === undefined || membership.state !== 'out') return;
     const startAt = this.world.dice.pick(['earliest', 'latest'] as const);
@@ -227,7 +270,7 @@ export class Events {
   leave(): void {
     const { replication } = this.host;
     const membership = this.#anyMembership();
-    if (replication === undefined || !membership.mayLeave) return;
+    if (replication === undefined || !membership.mayLeave || this.host.site.store.unlisted.size > 0) return;
     this.#tell(`removes ${membership.peer.name}`);
     membership.leave(replication);
   }
@@ -254,7 +297,17 @@ export class Events {
   }
 
   #anyMembership() {
-    return this.world.dice.pick(this.host.memberships) as Host['memberships'][number];
+    return this.world.dice.pick(this.host.memberships) as Membership;
+  }
+
+  #clockStep(): number {
+    const { dice } = this.world;
+    return dice.pick([dice.below(5_000), dice.below(HOUR_MS)]);
+  }
+
+  #moveClockBy(ms: number): void {
+    this.host.site.skewMs += ms;
+    this.#tell(`moves its clock by ${ms} ms`);
   }
 
   #duration(): number {
@@ -266,7 +319,7 @@ export class Events {
   }
 
   #tell(event: string): void {
-    this.world.tell(`${this.host.site.name} ${event}`);
+    this.world.tell(`${this.host.site.label} ${event}`);
   }
 }
 

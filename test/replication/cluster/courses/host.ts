@@ -26,7 +26,8 @@ export class Host {
   startedAtMs = 0;
   crashedAtMs: number | undefined;
   hasSecondProcess = false;
-  forgetsToWake = false;
+  /** How often the producers call `wake`. Those of another process cannot. */
+  wakes: 'always' | 'sometimes' | 'never' = 'always';
   #signal = { aborted: false };
   readonly #receiver: Receive<string>;
 
@@ -41,7 +42,10 @@ export class Host {
     const { replication, hasSecondProcess } = this;
     if (hasSecondProcess && (replication === undefined || this.parts.dice.oneIn(3))) return this.#receiver(request);
     if (replication === undefined) throw new Error(INJECTED);
-    return replication.receive(request);
+    const response = await replication.receive(request);
+    if (this.replication === replication)
+      this.memberships.find(({ peer }) => peer.name === request.from)?.takeRequest();
+    return response;
   };
 
   start(): ClusterReplication<string> {
@@ -57,7 +61,7 @@ export class Host {
       onError: (report) => listener.takeReport(this, report),
       signal: this.#signal,
     });
-    replication.done.catch((error: Error) => listener.complain(`${site.name} has ended: ${error.stack}`));
+    replication.done.catch((error: Error) => listener.complain(`${site.label} has ended: ${error.stack}`));
     this.replication = replication;
     this.startedAtMs = time.nowMs;
     for (const membership of memberships) membership.finishChange(replication);
@@ -85,7 +89,7 @@ export class Host {
 
   /** Returns the replication that was woken. */
   wake(topic: string, segmentId?: number): ClusterReplication<string> | undefined {
-    if (this.forgetsToWake && this.parts.dice.oneIn(2)) return undefined;
+    if (this.wakes === 'never' || (this.wakes === 'sometimes' && this.parts.dice.oneIn(2))) return undefined;
     this.replication?.wake(topic, segmentId);
     return this.replication;
   }

@@ -33,7 +33,7 @@ export function complaintsOfCopies(
     for (const message of arrival.batch.data.split(',')) {
       const write = writeOf(message);
       const { number, topic, origin } = write;
-      const key = `${topic.name} ${topic.generation} ${origin.name} ${message.split('=')[0]}`;
+      const key = `${topic.name} ${topic.generation} ${origin.label} ${message.split('=')[0]}`;
       if (seen.has(message)) complain('a message is repeated', message, arrival);
       else if (number >= (lastOfKey.get(key) ?? 0)) {
         if (!write.isUndone) lastOfKey.set(key, number);

@@ -10,6 +10,7 @@ const VIEW_AGE_MS = 3_000;
 
 export class Reports {
   readonly #losses: { readonly site: Site; readonly report: ClusterReport; readonly writes: number }[] = [];
+  readonly #reusing = new Set<Site>();
 
   constructor(private readonly world: World) {}
 
@@ -19,7 +20,7 @@ export class Reports {
     const { judge, deleted, merged } = this.world;
     const { code, topic = '', message } = report;
     const peer = () => judge.siteOf(report.peer);
-    const writes = () => judge.written.filter((write) => write.origin === site && write.topic.name === topic);
+    const writes = () => judge.written.filter((write) => isOf(site, write) && write.topic.name === topic);
     switch (code) {
       case 'trimmed':
         this.#losses.push({ site, report, writes: judge.written.length });
@@ -28,7 +29,12 @@ export class Reports {
       case 'restored':
         return peer().undoneArrivals.some((one) => one.topic.name === topic && one.batch.origin === site.name);
       case 'sourceRestored':
-        return site.failedOverAtMs !== undefined;
+        return this.canSeemRestored(site);
+      case 'reusedPositions':
+        this.#reusing.add(site);
+        return judge.drops.takeReport(site, report);
+      case 'twoStores':
+        return this.world.clone?.site.name === report.peer;
       case 'blocked':
         return writes().some(({ position, messages }) => {
           return formatSourcePosition(position) === report.upTo && messages.join().includes(POISON);
@@ -49,8 +55,16 @@ export class Reports {
     }
   }
 
+  /** Without a life, the copies from another store of the same name look like those of lost writes. */
+  canSeemRestored(site: Site): boolean {
+    const isForeign = (write: Written) =>
+      write.life === undefined && write.origin.name === site.name && !isOf(site, write);
+    if (site.failedOverAtMs !== undefined || this.world.judge.written.some(isForeign)) return true;
+    return site.isClone && this.world.judge.siteOf(site.name).failedOverAtMs !== undefined;
+  }
+
   hasLoss(site: Site): boolean {
-    return this.#losses.some((loss) => loss.site === site);
+    return this.#reusing.has(site) || this.#losses.some((loss) => loss.site === site);
   }
 
   namesLoss(write: Written, peer: Site): boolean {
@@ -91,8 +105,12 @@ export class Reports {
   }
 }
 
+function isOf(site: Site, write: Written): boolean {
+  return write.origin === site || site.descendsFrom(write);
+}
+
 /** A report about pruned ancestors names a segment that the source still has, and no range. */
-function covers(report: ClusterReport, { topic, segmentId, position }: Written): boolean {
+export function covers(report: ClusterReport, { topic, segmentId, position }: Written): boolean {
   if (report.topic !== topic.name) return false;
   if (/pruned (an ancestor|that segment)/.test(report.message)) return segmentId < (report.segmentId as number);
   const [after, upTo] = [report.after, report.upTo].map((text) => (text ? parseSourcePosition(text) : undefined));

@@ -1,6 +1,7 @@
 /** Calls `untilCopied` and `untilAllCopied`, and judges the moment and the way in which each call ends. */
 import type { Host } from './host.js';
 import type { Written } from './site.js';
+import { isOn } from './switches.js';
 import type { World } from './world.js';
 
 /** `untilCopied` trusts a confirmation that arrives after its call. A failover can happen while that response is on its way. */
@@ -20,11 +21,13 @@ export class Waits {
     const { site, replication } = host;
     if (replication === undefined) return;
     const { options, peers } = this.#choosePeers(host);
-    const text = `untilCopied of ${write.messages} in ${write.topic.name}, from ${site.name} to ${options.peer ?? 'all'}`;
+    const text = `untilCopied of ${write.messages} in ${write.topic.name}, from ${site.label} to ${options.peer ?? 'all'}`;
     const sinceMs = this.world.time.nowMs - RESPONSE_MS;
-    const isEarly = () => peers().some((peer) => !peer.hasHadCopyOf(write, sinceMs));
+    const isJudged = () => isOn('drops') || !judge.drops.isAtRisk(write);
+    const isEarly = () => isJudged() && peers().some((peer) => !peer.hasHadCopyOf(write, sinceMs));
     const mayReject = () => {
       const isGone = !site.keeps(write) || site.failedOverAtMs !== undefined;
+      if (judge.drops.isAtRisk(write) || site.hasUnlisted(write.topic.name, sinceMs)) return true;
       return isGone || host.memberships.some(({ peer }) => !judge.isOwed(write, peer));
     };
     this.#watch(host, text, replication.untilCopied(write, options), { isEarly, mayReject });
@@ -35,14 +38,17 @@ export class Waits {
     const { site, replication } = host;
     if (replication === undefined) return;
     const { options, peers } = this.#choosePeers(host);
-    const writes = site.writes.filter(({ topic }) => site.hasTopic(topic));
-    const text = `untilAllCopied after write ${judge.nextNumber - 1}, from ${site.name} to ${options.peer ?? 'all'}`;
+    const writes = site.writes.filter(({ topic }) => site.hasTopic(topic) && site.lists(topic.name));
+    const text = `untilAllCopied after write ${judge.nextNumber - 1}, from ${site.label} to ${options.peer ?? 'all'}`;
     const sinceMs = this.world.time.nowMs;
     // The deletion of a topic ends the wait for its writes, even if a failover then brings the topic back.
     const awaited = () => writes.filter(({ topic }) => (site.deletedAtMs.get(topic.name) ?? 0) < sinceMs);
     const isEarly = () =>
       peers().some((peer) => awaited().some((one) => judge.isOwed(one, peer) && !peer.hasHadCopyOf(one, sinceMs)));
-    const mayReject = () => options.peer !== undefined && peers().length === 0;
+    const mayReject = () => {
+      if (options.peer !== undefined && peers().length === 0) return true;
+      return this.world.topics.some((name) => site.hasUnlisted(name, sinceMs - RESPONSE_MS));
+    };
     this.#watch(host, text, replication.untilAllCopied(options), { isEarly, mayReject });
   }
 

@@ -3,13 +3,13 @@ import { formatSourcePosition } from '../../../../src/modules/entry/index.js';
 import type { BlockedBatch, ClusterReport } from '../../../../src/replication/index.js';
 import type { Host, Listener } from './host.js';
 import { complaintsOfCopies } from './judge-copies.js';
+import { Drops } from './judge-drops.js';
 import { Reports } from './judge-reports.js';
+import { Statuses } from './judge-status.js';
 import { Waits } from './judge-waits.js';
-import { INJECTED, POISON, type Site, type Written } from './site.js';
+import { INJECTED, POISON, type Site, textOf, type Written } from './site.js';
+import { isOn } from './switches.js';
 import type { World } from './world.js';
-
-/** The health may be good until the lag is a minute. A poll or a check needs some more seconds to find the missing batch. */
-const HEALTHY_FOR_MS = 70_000;
 
 export class Judge implements Listener {
   readonly complaints = new Set<string>();
@@ -17,11 +17,15 @@ export class Judge implements Listener {
   /** Each write by its number, also if a failover has undone it. */
   readonly written: Written[] = [];
   readonly waits: Waits;
+  readonly drops: Drops;
   readonly #reports: Reports;
+  readonly #statuses: Statuses;
 
   constructor(private readonly world: World) {
     this.waits = new Waits(world);
+    this.drops = new Drops(world);
     this.#reports = new Reports(world);
+    this.#statuses = new Statuses(world);
   }
 
   get nextNumber(): number {
@@ -38,28 +42,44 @@ export class Judge implements Listener {
   }
 
   takeWrite(write: Written): void {
+    this.drops.takeWrite(write);
     this.written.push(write);
     this.count('writes');
   }
 
   takeReport(host: Host, report: ClusterReport): void {
-    this.world.tell(`${host.site.name} reports ${report.code} for segment ${report.segmentId}: ${report.message}`);
+    this.world.tell(`${host.site.label} reports ${report.code} for segment ${report.segmentId}: ${report.message}`);
     this.count(`reports ${report.code}`);
     if (!this.#reports.take(host, report)) {
-      this.complain(`a false report ${report.code}: ${host.site.name}: ${report.message}`);
+      this.complain(`a false report ${report.code}: ${host.site.label}: ${report.message}`);
     }
   }
 
-  takeSkip({ site }: Host, { peer, topic, segmentId, position }: BlockedBatch): void {
-    const write = this.written.find((one) => {
-      const isInSegment = one.origin === site && one.topic.name === topic.name && one.segmentId === segmentId;
-      return (
-        isInSegment && one.topic.generation === topic.generation && formatSourcePosition(one.position) === position
-      );
+  takeSkip({ site }: Host, batch: BlockedBatch): void {
+    const { peer, topic, segmentId, position } = batch;
+    // A position can return after a failover.
+    const poisoned = this.written.filter((write) => {
+      const isInTopic = write.topic.name === topic.name && write.topic.generation === topic.generation;
+      const isThere = isInTopic && write.segmentId === segmentId && formatSourcePosition(write.position) === position;
+      return isThere && write.origin.name === site.name && write.messages.join().includes(POISON);
     });
     this.count('skips');
-    if (write?.messages.some((message) => message.includes(POISON))) write.skippedFor.add(this.siteOf(peer));
-    else this.complain(`a harmless batch is named as blocked: ${site.name}, ${topic.name}, ${position}`);
+    for (const write of poisoned) if (write.origin === site) write.skippedFor.add(this.siteOf(peer));
+    if (this.drops.takeSkip(site, batch) || poisoned.length > 0) return;
+    this.complain(`a harmless batch is named as blocked: ${site.label}, ${topic.name}, ${position}`);
+  }
+
+  /** The host has deleted this batch, as the replication has allowed. */
+  takeRelease({ memberships }: Host, write: Written): void {
+    for (const { peer, forgottenSinceMs } of memberships) {
+      if (peer.hasEverHad(write)) continue;
+      if (isOn('holds') && forgottenSinceMs !== undefined) {
+        this.complain(`a batch is released that a forgotten peer needs: ${textOf(write, peer)}`);
+      }
+      if (this.drops.isReported(write, peer) && this.isOwed(write, peer)) {
+        this.complain(`a dropped batch is released: ${textOf(write, peer)}`);
+      }
+    }
   }
 
   /** An operation may be refused, or fail with the store. */
@@ -78,38 +98,20 @@ export class Judge implements Listener {
   isOwed(write: Written, peer: Site): boolean {
     const { origin, topic, duties, skippedFor, isUndone, isDeletedEarly } = write;
     if (isUndone || duties.get(peer) !== 'required' || skippedFor.has(peer) || !origin.hasTopic(topic)) return false;
+    if (this.drops.isAtRisk(write) && !(isOn('drops') && this.drops.isReported(write, peer))) return false;
+    // Nobody repeats a deletion on a clone, so its generation can stay behind.
+    if (origin.isClone && this.world.deleted.has(topic.name)) return false;
     return !(isDeletedEarly && this.#reports.namesLoss(write, peer));
   }
 
   judgeStatus(): void {
-    const { nowMs } = this.world.time;
-    for (const host of this.world.hosts) {
-      const { site, replication, startedAtMs } = host;
-      if (replication === undefined) continue;
-      const { health, problems } = replication.status();
-      // A past loss must not excuse a verdict that overlooks a missing batch.
-      const isHealthy = health === 'healthy' || problems.every((problem) => this.#isOfPastLoss(site, problem));
-      if (isHealthy) this.count('healthy moments');
-      for (const { write, peer, joinedAtMs = 0 } of this.#missing(host)) {
-        const failedOverAtMs = Math.max(site.failedOverAtMs ?? 0, peer.failedOverAtMs ?? 0);
-        if (isHealthy && nowMs - Math.max(write.atMs, startedAtMs, joinedAtMs, failedOverAtMs) > HEALTHY_FOR_MS) {
-          this.complain(`healthy while a batch is missing: ${textOf(write, peer)}`);
-        }
-        // Only a check can find what a failover has changed since the write.
-        if (write.wokenIn !== replication || failedOverAtMs >= write.atMs) continue;
-        const status = replication.topicStatus(write.topic.name);
-        const state = status?.peers.find((one) => one.peer === peer.name)?.state;
-        if (state === 'caughtUp' && status?.generation === write.topic.generation) {
-          this.complain(`caught up while a batch is missing: ${textOf(write, peer)}`);
-        }
-      }
-    }
+    for (const host of this.world.senders) this.#statuses.judge(host);
   }
 
   /** What must end when the faults have ended. */
   unfinished(): string[] {
-    const { hosts, topics } = this.world;
-    const lost = hosts.flatMap((host) => this.#missing(host));
+    const { hosts, senders, topics } = this.world;
+    const lost = senders.flatMap((host) => this.missing(host));
     return [
       ...lost.map(({ write, peer }) => `a batch is lost: ${textOf(write, peer)}`),
       ...hosts.flatMap((host) => this.#unfinishedIn(host)),
@@ -125,11 +127,18 @@ export class Judge implements Listener {
     for (const complaint of [...ofCopies, ...this.unfinished()]) this.complain(complaint);
   }
 
-  #missing({ site, memberships }: Host) {
-    return memberships.flatMap(({ peer, joinedAtMs }) => {
+  missing({ site, memberships }: Host): { write: Written; peer: Site }[] {
+    return memberships.flatMap(({ peer }) => {
       const writes = site.writes.filter((write) => !peer.hasCopyOf(write) && this.isOwed(write, peer));
-      return writes.map((write) => ({ write, peer, joinedAtMs }));
+      return writes.map((write) => ({ write, peer }));
     });
+  }
+
+  /** Such a problem outlasts its cause, and a course. */
+  isOfPast(site: Site, problem: string): boolean {
+    if (problem.startsWith('The store of this cluster was restored')) return this.#reports.canSeemRestored(site);
+    if (problem.startsWith('Two stores send as')) return this.world.clone !== undefined;
+    return problem.startsWith('Batches were deleted') && this.#reports.hasLoss(site);
   }
 
   #unfinishedIn({ site, replication, memberships }: Host): string[] {
@@ -141,16 +150,10 @@ export class Judge implements Listener {
     });
     return [
       ...problems
-        .filter((problem) => !this.#isOfPastLoss(site, problem))
+        .filter((problem) => !this.isOfPast(site, problem))
         .map((problem) => `a problem stays: ${site.name}: ${problem}`),
       ...behind.map(({ peer }) => `a peer is not caught up: ${site.name} to ${peer.name}`),
     ];
-  }
-
-  /** Such a problem outlasts a course. */
-  #isOfPastLoss(site: Site, problem: string): boolean {
-    if (problem.startsWith('The store of this cluster was restored')) return site.failedOverAtMs !== undefined;
-    return problem.startsWith('Batches were deleted') && this.#reports.hasLoss(site);
   }
 
   #differencesIn(name: string): string[] {
@@ -163,8 +166,4 @@ export class Judge implements Listener {
     });
     return new Set(shapes).size > 1 ? [`the shapes differ: ${name}: ${shapes.join(' | ')}`] : [];
   }
-}
-
-export function textOf({ origin, topic, messages }: Written, peer: Site): string {
-  return `${messages} in ${topic.name}, from ${origin.name} to ${peer.name}`;
 }

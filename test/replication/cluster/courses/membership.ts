@@ -10,12 +10,16 @@ const REPAIR_MS = 30_000;
 export class Membership {
   state: 'out' | 'joining' | 'in' | 'leaving';
   joinedAtMs: number | undefined;
+  /** The operator adds this peer only when the faults have ended. */
+  isOverlooked = false;
   /** The topics in which a segment was pruned without regard to this peer, after it had left. */
   readonly prunedWithout = new Set<string>();
   /** The peer has no claim to a batch that was deleted before its join, although a failover can bring that batch back. */
   readonly #deletedBeforeJoin = new Set<Written>();
   #startAt: 'earliest' | 'latest' = 'earliest';
   #hasLeft = false;
+  /** The first request of the peer that the running process has answered. */
+  #heardAtMs: number | undefined;
   /** A pair joins at most once after the first start. */
   #hasJoinedLate = false;
   /** A failover can have made the peer a member again. */
@@ -36,6 +40,17 @@ export class Membership {
     return this.state === 'in' && !this.#hasJoinedLate;
   }
 
+  /** True if the store says the same of this peer as the configuration. */
+  get isSettled(): boolean {
+    if (this.state === 'out') return !this.#isRemovalInDoubt;
+    return this.state === 'in' && this.time.nowMs > this.#storedAtMs;
+  }
+
+  /** Since when the source knows of a sender that it has neither added nor removed. */
+  get forgottenSinceMs(): number | undefined {
+    return this.state === 'out' && !this.#hasLeft ? this.#heardAtMs : undefined;
+  }
+
   /** What the configuration of the source says of this peer. */
   get given(): Peer<string> | undefined {
     const isGiven = this.state === 'in' || this.state === 'joining';
@@ -45,6 +60,13 @@ export class Membership {
   get dutyOfNewWrite(): Duty {
     if (this.state === 'in') return 'required';
     return this.state === 'out' && !this.#isRemovalInDoubt ? 'excluded' : 'optional';
+  }
+
+  /** The same configuration in a clone of the source. */
+  cloneFor(clone: Site, route: Route): Membership {
+    const membership = new Membership(clone, this.peer, route, this.time, this.state === 'in');
+    membership.#startAt = this.#startAt;
+    return membership;
   }
 
   join(replication: ClusterReplication<string>, startAt: 'earliest' | 'latest'): void {
@@ -80,6 +102,10 @@ export class Membership {
     }
   }
 
+  takeRequest(): void {
+    this.#heardAtMs ??= this.time.nowMs;
+  }
+
   takeDeletion(): void {
     if (this.state === 'in') return;
     for (const write of this.source.writes) if (!this.source.keeps(write)) this.#deletedBeforeJoin.add(write);
@@ -103,6 +129,7 @@ export class Membership {
 
   /** If neither the store nor a process knows of a join, the next process joins anew. */
   takeCrash(): void {
+    this.#heardAtMs = undefined;
     const undone = this.#undone;
     if (undone === undefined || this.given === undefined || this.time.nowMs > this.#storedAtMs) return;
     this.state = 'joining';

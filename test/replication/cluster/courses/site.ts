@@ -22,6 +22,7 @@ export interface Written {
   readonly topic: TopicId;
   readonly segmentId: number;
   readonly position: SourcePosition;
+  readonly life: string | undefined;
   readonly messages: readonly string[];
   /** It rises with each write of the course. */
   readonly number: number;
@@ -33,6 +34,8 @@ export interface Written {
   isDeletedEarly?: boolean;
   /** A failover of its own cluster has removed it. */
   isUndone?: boolean;
+  /** The last failover that has brought it back after a deletion. */
+  returnedAtMs?: number;
 }
 
 /** A batch from another cluster. */
@@ -54,6 +57,10 @@ interface Replica {
 export const isUpTo = (position: SourcePosition, limit: SourcePosition | undefined): boolean =>
   limit !== undefined && comparePositions(position, limit) <= 0;
 
+export function textOf({ origin, topic, messages }: Written, peer: Site): string {
+  return `${messages} in ${topic.name}, from ${origin.label} to ${peer.name}`;
+}
+
 export class Site {
   readonly store: MemoryStore<string>;
   /** Neither list forgets a batch that is deleted. Both lose what a failover undoes. */
@@ -66,6 +73,10 @@ export class Site {
   readonly #undoneAtMs = new Map<string, number>();
   /** The last deletion of each name, also if a failover has undone it. */
   readonly deletedAtMs = new Map<string, number>();
+  /** The last return of each name to `listTopics`. */
+  readonly relistedAtMs = new Map<string, number>();
+  /** The writes that a clone has from its original. `writes` does not have them. */
+  inherited: ReadonlySet<Written> | undefined;
   failedOverAtMs: number | undefined;
   skewMs = 0;
   isStrict = false;
@@ -81,7 +92,7 @@ export class Site {
     readonly name: string,
     private readonly time: Time,
     private readonly dice: Dice,
-    options: MemoryStoreOptions<string>,
+    private readonly options: MemoryStoreOptions<string>,
   ) {
     this.store = new MemoryStore({ ...options, now: this.now });
     this.store.before = (call, topic) => this.#before(call, topic);
@@ -89,6 +100,14 @@ export class Site {
   }
 
   readonly now = () => this.time.nowMs + this.skewMs;
+
+  get isClone(): boolean {
+    return this.inherited !== undefined;
+  }
+
+  get label(): string {
+    return this.isClone ? `the clone of ${this.name}` : this.name;
+  }
 
   /** The end of the last fault of this store. */
   get troubledUntilMs(): number {
@@ -103,6 +122,24 @@ export class Site {
 
   hasTopic({ name, generation }: TopicId): boolean {
     return this.idOf(name)?.generation === generation;
+  }
+
+  lists(name: string): boolean {
+    return !this.store.unlisted.has(name);
+  }
+
+  hasUnlisted(name: string, sinceMs: number): boolean {
+    return !this.lists(name) || (this.relistedAtMs.get(name) ?? 0) >= sinceMs;
+  }
+
+  /** True if the write is in the present history of this store, even if its batch is deleted. */
+  descendsFrom(write: Written): boolean {
+    return write.origin === this ? !write.isUndone : this.inherited?.has(write) === true;
+  }
+
+  /** Since then, a sender can have seen this write without a break. */
+  shownAtMs({ topic, atMs, returnedAtMs = 0 }: Written): number {
+    return Math.max(atMs, returnedAtMs, this.relistedAtMs.get(topic.name) ?? 0);
   }
 
   segmentIdsOf(name: string): number[] {
@@ -123,6 +160,25 @@ export class Site {
     return messages.every((message) => this.arrived.has(message) || (this.#undoneAtMs.get(message) ?? 0) >= sinceMs);
   }
 
+  hasEverHad({ messages }: Written): boolean {
+    return messages.every((message) => this.arrived.has(message) || this.#undoneAtMs.has(message));
+  }
+
+  /** The name comes from the dice, so that it has no order, and is the same in each run of a seed. */
+  beginLife(): void {
+    this.store.life = this.dice.below(2 ** 32).toString(36);
+  }
+
+  /** A second store with the name and the present rows of this one. */
+  clone(): Site {
+    const clone = new Site(this.name, this.time, this.dice, this.options);
+    clone.store.restore(this.store.snapshot());
+    if (this.store.life !== undefined) clone.beginLife();
+    clone.inherited = new Set(this.writes);
+    clone.skewMs = this.skewMs;
+    return clone;
+  }
+
   keepReplica(): void {
     const { store, writes, arrivals, time } = this;
     const replica = { atMs: time.nowMs, snapshot: store.snapshot(), writes: writes.length, arrivals: arrivals.length };
@@ -136,7 +192,10 @@ export class Site {
     const replica = this.dice.pick(this.dice.oneIn(2) ? usable : usable.slice(-2));
     if (replica === undefined) return undefined;
     this.#replicas = usable.slice(0, usable.indexOf(replica) + 1);
+    const deleted = this.writes.filter((write) => !this.keeps(write));
     this.store.restore(replica.snapshot);
+    if (this.store.life !== undefined) this.beginLife();
+    for (const write of deleted) if (this.keeps(write)) write.returnedAtMs = nowMs;
     for (const write of this.writes.splice(replica.writes)) write.isUndone = true;
     for (const arrival of this.arrivals.splice(replica.arrivals)) {
       this.undoneArrivals.push(arrival);
@@ -150,8 +209,13 @@ export class Site {
     return replica.atMs;
   }
 
+  relist(name: string): void {
+    if (this.store.unlisted.delete(name)) this.relistedAtMs.set(name, this.time.nowMs);
+  }
+
   endFaults(): void {
     const { nowMs } = this.time;
+    for (const name of this.store.unlisted) this.relist(name);
     this.downUntilMs = Math.min(this.downUntilMs, nowMs);
     this.flakyUntilMs = Math.min(this.flakyUntilMs, nowMs);
     this.broken &&= { ...this.broken, untilMs: Math.min(this.broken.untilMs, nowMs) };

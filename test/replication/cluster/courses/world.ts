@@ -6,6 +6,7 @@ import { Judge } from './judge.js';
 import { Membership } from './membership.js';
 import { Route } from './route.js';
 import { Site } from './site.js';
+import { isOn } from './switches.js';
 
 export const HOUR_MS = 3_600_000;
 const CLUSTERS = ['east', 'west', 'north'];
@@ -15,16 +16,25 @@ export class World {
   readonly dice: Dice;
   readonly judge = new Judge(this);
   readonly hosts: Host[];
+  /** A clone sends to the peers of its original, and nobody sends to it. A course has at most one. */
+  clone: Host | undefined;
+  /** Whether the stores name their lives from the start, from some round on, or never. */
+  readonly lives: 'always' | 'later' | 'never';
   /** The name says whether a topic has a layout: on no cluster, on each cluster, or as its creator likes. */
   readonly topics: string[];
   /** The names whose topic was deleted on some cluster, and the names for which a merge was requested. */
   readonly deleted = new Set<string>();
   readonly merged = new Set<string>();
+  /** The names that some cluster has left out of `listTopics`. */
+  readonly unlisted = new Set<string>();
   readonly story: string[] = [];
   readonly #startMs: number;
 
-  constructor(seed: number, replicate: Replicate) {
-    const { time, judge } = this;
+  constructor(
+    seed: number,
+    private readonly replicate: Replicate,
+  ) {
+    const { time } = this;
     const dice = new Dice(seed);
     this.dice = dice;
     // A clock can be set back.
@@ -33,32 +43,62 @@ export class World {
     const count = dice.oneIn(30) ? 40 + dice.below(20) : 3 + dice.below(5);
     const kind = () => dice.pick(['plain', 'plain', 'split', 'split', 'split', 'mixed']);
     this.topics = Array.from({ length: count }, (_, index) => `${kind()}-${index}`);
+    const lives = dice.pick(['always', 'always', 'always', 'always', 'later', 'never'] as const);
+    this.lives = !isOn('lives') ? 'never' : isOn('lifeless') ? lives : 'always';
 
     this.hosts = CLUSTERS.map((name) => {
       const without = (['lastPosition', 'backlog'] as const).filter(() => dice.oneIn(2));
       const site = new Site(name, time, dice, { without, keepsRecords: dice.oneIn(4) });
       site.isSlow = dice.oneIn(2);
       site.skewMs = dice.oneIn(2) ? 0 : dice.below(2 * HOUR_MS) - HOUR_MS;
-      const host = new Host(site, { time, dice, replicate, listener: judge });
+      if (this.lives === 'always') site.beginLife();
+      const host = this.#hostOf(site);
       host.hasSecondProcess = dice.oneIn(3);
-      host.forgetsToWake = dice.oneIn(4);
       return host;
     });
     const hasLateJoins = dice.oneIn(3);
     for (const host of this.hosts) {
       for (const other of this.hosts.filter((one) => one !== host)) {
-        const route = new Route(time, dice, other.receive);
-        route.mostDelayMs = dice.pick([0, 40, 300]);
-        host.memberships.push(new Membership(host.site, other.site, route, time, !hasLateJoins || dice.oneIn(2)));
+        const isGiven = !hasLateJoins || dice.oneIn(2);
+        const membership = new Membership(host.site, other.site, this.#routeTo(other.site), time, isGiven);
+        membership.isOverlooked = !isGiven && dice.oneIn(3) && isOn('forgottenPeers');
+        host.memberships.push(membership);
       }
     }
+  }
+
+  /** The hosts of the clusters, and the clone while it runs. */
+  get senders(): Host[] {
+    return this.clone?.replication === undefined ? this.hosts : [...this.hosts, this.clone];
   }
 
   get elapsedMs(): number {
     return this.time.nowMs - this.#startMs;
   }
 
+  addClone({ site, memberships }: Host): Host {
+    const clone = this.#hostOf(site.clone());
+    clone.memberships.push(...memberships.map((one) => one.cloneFor(clone.site, this.#routeTo(one.peer))));
+    this.clone = clone;
+    return clone;
+  }
+
   tell(event: string): void {
     this.story.push(`${(this.elapsedMs / 1000).toFixed(2)} s: ${event}`);
+  }
+
+  #hostOf(site: Site): Host {
+    const { time, dice, replicate, judge } = this;
+    const host = new Host(site, { time, dice, replicate, listener: judge });
+    const wakes = dice.pick(['always', 'always', 'always', 'sometimes', 'never'] as const);
+    if (isOn('unwoken')) host.wakes = wakes;
+    return host;
+  }
+
+  #routeTo(peer: Site): Route {
+    const { receive } = this.hosts.find(({ site }) => site === peer) as Host;
+    const route = new Route(this.time, this.dice, receive);
+    route.mostDelayMs = this.dice.pick([0, 40, 300]);
+    return route;
   }
 }

@@ -1,0 +1,69 @@
+/**
+ * Judges the writes of a store without a life whose positions another history has used. A peer can take them for duplicates, and the sender
+ * cannot always know that. Once it has reported them, they are owed like any write, until the operator skips them.
+ */
+import type { BlockedBatch, ClusterReport } from '../../../../src/replication/index.js';
+import { covers } from './judge-reports.js';
+import { isUpTo, type Site, type Written } from './site.js';
+import type { World } from './world.js';
+
+export class Drops {
+  /** Each write at risk, with the peers for which a report has named it. */
+  readonly #atRisk = new Map<Written, Set<Site>>();
+
+  constructor(private readonly world: World) {}
+
+  takeWrite(write: Written): void {
+    const { origin, topic, segmentId, position, life } = write;
+    if (life !== undefined) return;
+    const lostCopies = origin.undoneArrivals.filter((one) => {
+      return one.topic.name === topic.name && (one.segment?.segmentId ?? 0) === segmentId;
+    });
+    if (lostCopies.some(({ batch }) => isUpTo(position, batch.position))) this.#takeRisk(write);
+    for (const other of this.world.judge.written) {
+      if (!areRivals(write, other)) continue;
+      if (isUpTo(position, other.position)) this.#takeRisk(write);
+      if (isUpTo(other.position, position) && !other.isUndone) this.#takeRisk(other);
+    }
+  }
+
+  /** Returns false if no position has returned in that topic. */
+  takeReport(site: Site, report: ClusterReport): boolean {
+    const peer = this.world.judge.siteOf(report.peer);
+    const writes = this.#writesAtRisk(site, report.topic);
+    for (const write of writes) if (covers(report, write)) this.#atRisk.get(write)?.add(peer);
+    return writes.length > 0;
+  }
+
+  /** Returns false if the entry cannot stand for dropped writes. */
+  takeSkip(site: Site, { peer, topic, segmentId }: BlockedBatch): boolean {
+    const writes = this.#writesAtRisk(site, topic.name).filter((write) => write.segmentId === segmentId);
+    for (const write of writes) write.skippedFor.add(this.world.judge.siteOf(peer));
+    return writes.length > 0;
+  }
+
+  isAtRisk(write: Written): boolean {
+    return this.#atRisk.has(write);
+  }
+
+  isReported(write: Written, peer: Site): boolean {
+    return this.#atRisk.get(write)?.has(peer) === true;
+  }
+
+  #takeRisk(write: Written): void {
+    if (this.#atRisk.has(write)) return;
+    this.#atRisk.set(write, new Set());
+    this.world.judge.count('writes at used positions');
+  }
+
+  #writesAtRisk(site: Site, topic: string | undefined): Written[] {
+    return [...this.#atRisk.keys()].filter((write) => write.origin === site && write.topic.name === topic);
+  }
+}
+
+/** True if an earlier write can have the key of a new one, and is no part of its history. */
+function areRivals({ origin, topic, segmentId }: Written, earlier: Written): boolean {
+  const isInSegment = earlier.topic.name === topic.name && earlier.segmentId === segmentId;
+  const hasKey = earlier.origin.name === origin.name && earlier.life === undefined && isInSegment;
+  return hasKey && earlier.topic.generation === topic.generation && !origin.descendsFrom(earlier);
+}

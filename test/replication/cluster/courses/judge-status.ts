@@ -1,0 +1,85 @@
+/** Compares each health, lag and state of a topic with the batches that the peers lack. */
+import type { ClusterReplication, ClusterStatus } from '../../../../src/replication/index.js';
+import type { Host } from './host.js';
+import { type Site, textOf, type Written } from './site.js';
+import { isOn } from './switches.js';
+import type { World } from './world.js';
+
+/** The health may be good until the lag is a minute. */
+const FAR_BEHIND_MS = 60_000;
+/** Two ticks of the replication's clock. */
+const PRECISION_MS = 200;
+/** A check needs some seconds to find the copies that a failover has removed. */
+const CHECK_MS = 10_000;
+
+export class Statuses {
+  constructor(private readonly world: World) {}
+
+  judge(host: Host): void {
+    const { judge } = this.world;
+    const { site, replication } = host;
+    if (replication === undefined) return;
+    const status = replication.status();
+    // A past loss must not excuse a verdict that overlooks a missing batch.
+    const isHealthy = status.health === 'healthy' || status.problems.every((one) => judge.isOfPast(site, one));
+    if (isHealthy) {
+      judge.count('healthy moments');
+      this.#judgeForgotten(host);
+    }
+    for (const { write, peer } of judge.missing(host)) {
+      if (!site.lists(write.topic.name)) continue;
+      if (isHealthy) this.#judgeHealth(host, write, peer);
+      this.#judgeLag(replication, status, write, peer);
+      this.#judgeState(replication, write, peer);
+    }
+  }
+
+  #judgeHealth({ startedAtMs }: Host, write: Written, peer: Site): void {
+    const { judge, time } = this.world;
+    if (isOn('drops') && judge.drops.isReported(write, peer)) {
+      judge.complain(`healthy while a dropped batch is not skipped: ${textOf(write, peer)}`);
+    }
+    const lostAtMs = Math.max(startedAtMs, peer.failedOverAtMs ?? 0, write.origin.failedOverAtMs ?? 0);
+    const sinceMs = Math.max(write.origin.shownAtMs(write), peer.hasEverHad(write) ? lostAtMs + CHECK_MS : 0);
+    if (isOn('health') && time.nowMs - sinceMs > FAR_BEHIND_MS + PRECISION_MS) {
+      judge.complain(`healthy while a batch is missing: ${textOf(write, peer)}`);
+    }
+  }
+
+  #judgeForgotten({ site, memberships }: Host): void {
+    const { judge, time } = this.world;
+    const oldest = site.writes.find((write) => site.keeps(write) && site.lists(write.topic.name));
+    if (oldest === undefined || !isOn('holds')) return;
+    for (const { peer, forgottenSinceMs = Infinity } of memberships) {
+      if (time.nowMs - Math.max(forgottenSinceMs, site.shownAtMs(oldest)) <= FAR_BEHIND_MS + CHECK_MS) continue;
+      judge.complain(`healthy while a peer is forgotten: ${site.label} receives from ${peer.name}`);
+    }
+  }
+
+  /** No sender knows at once that a peer has lost a copy. So only a batch that has never arrived counts. */
+  #judgeLag(replication: ClusterReplication<string>, status: ClusterStatus, write: Written, peer: Site): void {
+    const { judge, time } = this.world;
+    if (!isOn('lag') || peer.hasEverHad(write)) return;
+    const ageMs = time.nowMs - write.origin.shownAtMs(write);
+    const lagOfPeer = status.peers.find((one) => one.peer === peer.name)?.lagMs;
+    const lags = { peer: lagOfPeer, topic: statusOfTopic(replication, write, peer)?.lagMs };
+    for (const [subject, lagMs] of Object.entries(lags)) {
+      if (lagMs === undefined) continue;
+      judge.count('judged lags');
+      if (lagMs < ageMs - PRECISION_MS) judge.complain(`the lag of a ${subject} is too low: ${textOf(write, peer)}`);
+    }
+  }
+
+  #judgeState(replication: ClusterReplication<string>, write: Written, peer: Site): void {
+    // Only a check can find what a failover has changed since the write.
+    const failedOverAtMs = Math.max(write.origin.failedOverAtMs ?? 0, peer.failedOverAtMs ?? 0);
+    if (write.wokenIn !== replication || failedOverAtMs >= write.atMs) return;
+    if (statusOfTopic(replication, write, peer)?.state !== 'caughtUp') return;
+    this.world.judge.complain(`caught up while a batch is missing: ${textOf(write, peer)}`);
+  }
+}
+
+function statusOfTopic(replication: ClusterReplication<string>, { topic }: Written, peer: Site) {
+  const status = replication.topicStatus(topic.name);
+  return status?.generation === topic.generation ? status.peers.find((one) => one.peer === peer.name) : undefined;
+}
