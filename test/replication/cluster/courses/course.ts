@@ -172,11 +172,10 @@ function followAdvice({ topics, hosts }: World, clusters: readonly Events[]): vo
   }
 }
 
-/** The operator stops a clone when the peers have its writes. */
+/** The operator stops a clone when the peers have its writes, and skips nothing there. */
 function drainClone({ judge }: World, clone: Events): void {
   if (judge.missing(clone.host).length === 0) clone.stop();
   clone.resumeAll();
-  clone.skipBlocked();
 }
 
 async function pass({ time, judge }: World, ms: number): Promise<void> {

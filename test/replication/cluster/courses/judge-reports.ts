@@ -55,12 +55,10 @@ export class Reports {
     }
   }
 
-  /** Without a life, the copies from another store of the same name look like those of lost writes. */
+  /** A clone is a restored backup of its original. Without a life, its copies look to the original like those of lost writes. */
   canSeemRestored(site: Site): boolean {
-    const isForeign = (write: Written) =>
-      write.life === undefined && write.origin.name === site.name && !isOf(site, write);
-    if (site.failedOverAtMs !== undefined || this.world.judge.written.some(isForeign)) return true;
-    return site.isClone && this.world.judge.siteOf(site.name).failedOverAtMs !== undefined;
+    if (site.failedOverAtMs !== undefined || site.isClone) return true;
+    return this.world.judge.written.some(({ origin, life }) => origin.isClone && origin.name === site.name && life === undefined);
   }
 
   hasLoss(site: Site): boolean {

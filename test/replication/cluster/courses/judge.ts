@@ -61,10 +61,10 @@ export class Judge implements Listener {
     const poisoned = this.written.filter((write) => {
       const isInTopic = write.topic.name === topic.name && write.topic.generation === topic.generation;
       const isThere = isInTopic && write.segmentId === segmentId && formatSourcePosition(write.position) === position;
-      return isThere && write.origin.name === site.name && write.messages.join().includes(POISON);
+      return isThere && write.origin === site && write.messages.join().includes(POISON);
     });
     this.count('skips');
-    for (const write of poisoned) if (write.origin === site) write.skippedFor.add(this.siteOf(peer));
+    for (const write of poisoned) write.skippedFor.add(this.siteOf(peer));
     if (this.drops.takeSkip(site, batch) || poisoned.length > 0) return;
     this.complain(`a harmless batch is named as blocked: ${site.label}, ${topic.name}, ${position}`);
   }
@@ -99,8 +99,7 @@ export class Judge implements Listener {
     const { origin, topic, duties, skippedFor, isUndone, isDeletedEarly } = write;
     if (isUndone || duties.get(peer) !== 'required' || skippedFor.has(peer) || !origin.hasTopic(topic)) return false;
     if (this.drops.isAtRisk(write) && !(isOn('drops') && this.drops.isReported(write, peer))) return false;
-    // Nobody repeats a deletion on a clone, so its generation can stay behind.
-    if (origin.isClone && this.world.deleted.has(topic.name)) return false;
+    if (origin.isClone && this.#canBeStuck(write)) return false;
     return !(isDeletedEarly && this.#reports.namesLoss(write, peer));
   }
 
@@ -139,6 +138,13 @@ export class Judge implements Listener {
     if (problem.startsWith('The store of this cluster was restored')) return this.#reports.canSeemRestored(site);
     if (problem.startsWith('Two stores send as')) return this.world.clone !== undefined;
     return problem.startsWith('Batches were deleted') && this.#reports.hasLoss(site);
+  }
+
+  /** Nobody repeats a deletion or a skip on a clone. */
+  #canBeStuck({ origin, topic }: Written): boolean {
+    if (this.world.deleted.has(topic.name)) return true;
+    if (origin.writes.some((write) => write.topic.name === topic.name && this.drops.isAtRisk(write))) return true;
+    return origin.store.batches(topic.name).some(({ data, isCopy }) => !isCopy && data.includes(POISON));
   }
 
   #unfinishedIn({ site, replication, memberships }: Host): string[] {
