@@ -9,10 +9,11 @@
  * - A segment is pruned while a peer joins again, which draws a report `trimmed` even if it was empty.
  */
 import { describe, expect, it } from 'vitest';
-import { type ClusterStore, replicateCluster } from '../../../src/replication/index.js';
+import { type ClusterStore, replicateCluster, type TopicReads } from '../../../src/replication/index.js';
 import { cases } from '../../support/cases.js';
 import { runCourse } from './courses/course.js';
 import type { Replicate } from './courses/host.js';
+import type { Switch } from './courses/switches.js';
 
 type Replication = ReturnType<Replicate>;
 
@@ -35,29 +36,87 @@ function changing(change: (replication: Replication) => Partial<Replication>): R
   };
 }
 
-/** The store answers each question for a dedup window as if it had none, but only within a transaction. */
-function forgettingWindows(store: ClusterStore<string>): ClusterStore<string> {
-  return {
-    listTopics: () => store.listTopics(),
-    topic: (name) => store.topic(name),
-    loadState: () => store.loadState(),
-    saveState: (text) => store.saveState(text),
-    transaction: (name, work) =>
-      store.transaction(name, (topic) =>
-        work({ ...topic, get: async (key) => (key.includes('/window/') ? undefined : topic.get(key)) }),
-      ),
+function withStore(change: (store: ClusterStore<string>) => Partial<ClusterStore<string>>): Replicate {
+  return (store, peers, options) => {
+    const whole: ClusterStore<string> = {
+      listTopics: () => store.listTopics(),
+      topic: (name) => store.topic(name),
+      loadState: () => store.loadState(),
+      saveState: (text) => store.saveState(text),
+      transaction: (name, work) => store.transaction(name, work),
+    };
+    return replicateCluster({ ...whole, ...change(store) }, peers, options);
   };
 }
 
+/** The store answers each question for a dedup window as if it had none, but only within a transaction. */
+const forgettingWindows = withStore((store) => ({
+  transaction: (name, work) =>
+    store.transaction(name, (topic) =>
+      work({ ...topic, get: async (key) => (key.includes('/window/') ? undefined : topic.get(key)) }),
+    ),
+}));
+
+function withoutLives<Reads extends TopicReads<string>>(topic: Reads): Reads {
+  const facts: Reads['facts'] = async () => {
+    const found = await topic.facts();
+    return found && { ...found, life: undefined };
+  };
+  const read: Reads['read'] = async (...args) => {
+    const { batches, deletedUpTo } = await topic.read(...args);
+    return { batches: batches.map((batch) => ({ ...batch, life: undefined })), deletedUpTo };
+  };
+  return { ...topic, facts, read };
+}
+
+const ignoringLives = withStore((store) => ({
+  topic: (name) => withoutLives(store.topic(name)),
+  transaction: (name, work) => store.transaction(name, (topic) => work(withoutLives(topic))),
+}));
+
+const halvingLags = changing(({ status, topicStatus }) => {
+  const halved = <Peer extends { readonly lagMs: number | undefined }>(peers: readonly Peer[]) =>
+    peers.map((peer) => ({ ...peer, lagMs: peer.lagMs && peer.lagMs / 2 }));
+  return {
+    status: () => ({ ...status(), peers: halved(status().peers) }),
+    topicStatus(name) {
+      const topic = topicStatus(name);
+      return topic && { ...topic, peers: halved(topic.peers) };
+    },
+  };
+});
+
+const alwaysHealthy = changing(({ status }) => ({ status: () => ({ ...status(), health: 'healthy' }) }));
+
 const FAR = { ledgerId: 2n ** 60n, entryId: 0n };
 
-const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate][] = [
+const releasingAll = changing(() => ({ deletableUpTo: () => FAR }));
+
+/** A fault can name the events that would hide it, or that could draw the same complaint. */
+const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, without?: Switch[]][] = [
+  ['forgets its dedup windows', /^a message is repeated/, forgettingWindows],
+  ['lets the host delete each batch', /^a batch is lost/, releasingAll],
+  ['ignores the life of a clone', /^a batch is lost/, ignoringLives, ['lifeless', 'lateClocks']],
+  ['ignores the new life of a store whose clock is behind', /^a batch is lost/, ignoringLives, ['lifeless', 'clones']],
+  ['halves the lag of a peer', /^the lag of a peer is too low/, halvingLags],
+  ['halves the lag of a topic', /^the lag of a topic is too low/, halvingLags],
+  ['releases what a forgotten peer needs', /^a batch is released that a forgotten peer needs/, releasingAll],
+  ['is healthy beside a forgotten peer', /^healthy while a peer is forgotten/, alwaysHealthy],
+  ['releases a dropped batch', /^a dropped batch is released/, releasingAll, ['lives']],
+  ['is healthy after it has reported a dropped batch', /^healthy while a dropped batch/, alwaysHealthy, ['lives']],
   [
-    'forgets its dedup windows',
-    /^a message is repeated/,
-    (store, peers, options) => replicateCluster(forgettingWindows(store), peers, options),
+    'confirms a dropped batch',
+    /^a wait has ended early: untilCopied/,
+    changing(({ untilCopied }) => ({
+      untilCopied: (write, options) => untilCopied(write, options).catch(() => undefined),
+    })),
+    ['lives'],
   ],
-  ['lets the host delete each batch', /^a batch is lost/, changing(() => ({ deletableUpTo: () => FAR }))],
+  [
+    'does not wait in untilAllCopied',
+    /^a wait has ended early: untilAllCopied/,
+    changing(() => ({ untilAllCopied: async () => undefined })),
+  ],
   [
     'reports no loss',
     /^a batch is lost/,
@@ -75,11 +134,7 @@ const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate][] = [
       }),
   ],
   ['does not wait in untilCopied', /^a wait has ended early/, changing(() => ({ untilCopied: async () => undefined }))],
-  [
-    'is always healthy',
-    /^healthy while a batch is missing/,
-    changing(({ status }) => ({ status: () => ({ ...status(), health: 'healthy' }) })),
-  ],
+  ['is always healthy', /^healthy while a batch is missing/, alwaysHealthy],
   [
     'starts each peer at the earliest message',
     /^an excluded message has come/,
@@ -88,9 +143,9 @@ const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate][] = [
 ];
 
 describe('the judge of the courses', () => {
-  it.each(PLANTED)('finds a replication that %s', async (_, complaint, replicate) => {
+  it.each(PLANTED)('finds a replication that %s', async (_, complaint, replicate, without = []) => {
     const isFound = async (seed: number) => {
-      const { complaints } = await runCourse(seed, replicate, 20_000);
+      const { complaints } = await runCourse(seed, { replicate, calmMs: 20_000, without });
       return complaints.some((text) => complaint.test(text));
     };
     for (const seed of seedsUpTo(40)) if (await isFound(seed)) return;

@@ -2,7 +2,7 @@
 import { replicateCluster } from '../../../../src/replication/index.js';
 import { Events } from './events.js';
 import type { Replicate } from './host.js';
-import { isOn } from './switches.js';
+import type { Switch } from './switches.js';
 import { World } from './world.js';
 
 const ROUNDS = 12;
@@ -20,13 +20,17 @@ export interface Outcome {
   readonly counts: ReadonlyMap<string, number>;
 }
 
-/** A test can plant a fault with `replicate`, and shorten the wait for a healing that cannot come. */
-export async function runCourse(
-  seed: number,
-  replicate: Replicate = replicateCluster,
-  calmMs = CALM_MS,
-): Promise<Outcome> {
-  const world = new World(seed, replicate);
+export interface CourseOptions {
+  /** A test can plant a fault. */
+  readonly replicate?: Replicate;
+  /** It can also shorten the wait for a healing that cannot come. */
+  readonly calmMs?: number;
+  readonly without?: readonly Switch[];
+}
+
+export async function runCourse(seed: number, options: CourseOptions = {}): Promise<Outcome> {
+  const { replicate = replicateCluster, calmMs = CALM_MS, without = [] } = options;
+  const world = new World(seed, replicate, without);
   const clusters = world.hosts.map((host) => new Events(world, host));
   const clone = await runRounds(world, clusters);
   await calmDown(world, clusters, clone, calmMs);
@@ -54,7 +58,7 @@ async function runRounds(world: World, clusters: readonly Events[]): Promise<Eve
   const [reshapes, clockMoves] = [often(dice.pick([2, 5, 20]), 1), often(10, 3)];
   const failing = dice.oneIn(3) ? [] : clusters.filter(() => !dice.oneIn(3));
   const [changesLife, unlists] = [often(8, world.lives === 'later' ? 1 : 2), often(10, 5)];
-  const hasLateClocks = dice.oneIn(2) && isOn('lateClocks');
+  const hasLateClocks = dice.oneIn(2) && world.isOn('lateClocks');
   const cloneRound = dice.below(4 * ROUNDS);
   // Only a quiet time releases the batches that a forgotten peer needs.
   const forgets = world.hosts.some(({ memberships }) => memberships.some(({ isOverlooked }) => isOverlooked));
@@ -86,7 +90,7 @@ async function runRounds(world: World, clusters: readonly Events[]): Promise<Eve
       if (dice.oneIn(12)) cluster.awaitAll();
       if (dice.oneIn(4)) cluster.joinAny();
       if (leaves()) cluster.leave();
-      if (unlists() && isOn('unlisting')) cluster.unlist();
+      if (unlists() && world.isOn('unlisting')) cluster.unlist();
       if (pauses()) cluster.pause();
       if (storeFails()) cluster.troubleStore();
       if (networkFails()) cluster.troubleNetwork();
@@ -96,7 +100,7 @@ async function runRounds(world: World, clusters: readonly Events[]): Promise<Eve
       if (failing.includes(cluster)) cluster.host.site.keepReplica();
       if (crashes()) cluster.crash();
     }
-    if (round >= cloneRound && isOn('clones')) clone ??= dice.pick(clusters)?.clone();
+    if (round >= cloneRound && world.isOn('clones')) clone ??= dice.pick(clusters)?.clone();
     if (clone?.host.replication !== undefined) useClone(world, clone);
     if (round === quietRound) await beQuiet(world, clusters, failing);
     else await pass(world, dice.ms(dice.oneIn(6) ? 5_000 : 600));

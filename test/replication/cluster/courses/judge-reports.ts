@@ -58,7 +58,9 @@ export class Reports {
   /** A clone is a restored backup of its original. Without a life, its copies look to the original like those of lost writes. */
   canSeemRestored(site: Site): boolean {
     if (site.failedOverAtMs !== undefined || site.isClone) return true;
-    return this.world.judge.written.some(({ origin, life }) => origin.isClone && origin.name === site.name && life === undefined);
+    return this.world.judge.written.some(
+      ({ origin, life }) => origin.isClone && origin.name === site.name && life === undefined,
+    );
   }
 
   hasLoss(site: Site): boolean {

@@ -2,7 +2,6 @@
 import type { ClusterReplication, ClusterStatus } from '../../../../src/replication/index.js';
 import type { Host } from './host.js';
 import { type Site, textOf, type Written } from './site.js';
-import { isOn } from './switches.js';
 import type { World } from './world.js';
 
 /** The health may be good until the lag is a minute. */
@@ -36,12 +35,12 @@ export class Statuses {
 
   #judgeHealth({ startedAtMs }: Host, write: Written, peer: Site): void {
     const { judge, time } = this.world;
-    if (isOn('drops') && judge.drops.isReported(write, peer)) {
+    if (this.world.isOn('drops') && judge.drops.isReported(write, peer)) {
       judge.complain(`healthy while a dropped batch is not skipped: ${textOf(write, peer)}`);
     }
     const lostAtMs = Math.max(startedAtMs, peer.failedOverAtMs ?? 0, write.origin.failedOverAtMs ?? 0);
     const sinceMs = Math.max(write.origin.shownAtMs(write), peer.hasEverHad(write) ? lostAtMs + CHECK_MS : 0);
-    if (isOn('health') && time.nowMs - sinceMs > FAR_BEHIND_MS + PRECISION_MS) {
+    if (this.world.isOn('health') && time.nowMs - sinceMs > FAR_BEHIND_MS + PRECISION_MS) {
       judge.complain(`healthy while a batch is missing: ${textOf(write, peer)}`);
     }
   }
@@ -49,7 +48,7 @@ export class Statuses {
   #judgeForgotten({ site, memberships }: Host): void {
     const { judge, time } = this.world;
     const oldest = site.writes.find((write) => site.keeps(write) && site.lists(write.topic.name));
-    if (oldest === undefined || !isOn('holds')) return;
+    if (oldest === undefined || !this.world.isOn('holds')) return;
     for (const { peer, forgottenSinceMs = Infinity } of memberships) {
       if (time.nowMs - Math.max(forgottenSinceMs, site.shownAtMs(oldest)) <= FAR_BEHIND_MS + CHECK_MS) continue;
       judge.complain(`healthy while a peer is forgotten: ${site.label} receives from ${peer.name}`);
@@ -59,7 +58,7 @@ export class Statuses {
   /** No sender knows at once that a peer has lost a copy. So only a batch that has never arrived counts. */
   #judgeLag(replication: ClusterReplication<string>, status: ClusterStatus, write: Written, peer: Site): void {
     const { judge, time } = this.world;
-    if (!isOn('lag') || peer.hasEverHad(write)) return;
+    if (!this.world.isOn('lag') || peer.hasEverHad(write)) return;
     const ageMs = time.nowMs - write.origin.shownAtMs(write);
     const lagOfPeer = status.peers.find((one) => one.peer === peer.name)?.lagMs;
     const lags = { peer: lagOfPeer, topic: statusOfTopic(replication, write, peer)?.lagMs };

@@ -1,7 +1,6 @@
 /** Calls `untilCopied` and `untilAllCopied`, and judges the moment and the way in which each call ends. */
 import type { Host } from './host.js';
 import type { Written } from './site.js';
-import { isOn } from './switches.js';
 import type { World } from './world.js';
 
 /** `untilCopied` trusts a confirmation that arrives after its call. A failover can happen while that response is on its way. */
@@ -23,7 +22,7 @@ export class Waits {
     const { options, peers } = this.#choosePeers(host);
     const text = `untilCopied of ${write.messages} in ${write.topic.name}, from ${site.label} to ${options.peer ?? 'all'}`;
     const sinceMs = this.world.time.nowMs - RESPONSE_MS;
-    const isJudged = () => isOn('drops') || !judge.drops.isAtRisk(write);
+    const isJudged = () => this.world.isOn('drops') || !judge.drops.isAtRisk(write);
     const isEarly = () => isJudged() && peers().some((peer) => !peer.hasHadCopyOf(write, sinceMs));
     const mayReject = () => {
       const isGone = !site.keeps(write) || site.failedOverAtMs !== undefined;

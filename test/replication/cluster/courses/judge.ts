@@ -8,7 +8,6 @@ import { Reports } from './judge-reports.js';
 import { Statuses } from './judge-status.js';
 import { Waits } from './judge-waits.js';
 import { INJECTED, POISON, type Site, textOf, type Written } from './site.js';
-import { isOn } from './switches.js';
 import type { World } from './world.js';
 
 export class Judge implements Listener {
@@ -73,7 +72,7 @@ export class Judge implements Listener {
   takeRelease({ memberships }: Host, write: Written): void {
     for (const { peer, forgottenSinceMs } of memberships) {
       if (peer.hasEverHad(write)) continue;
-      if (isOn('holds') && forgottenSinceMs !== undefined) {
+      if (this.world.isOn('holds') && forgottenSinceMs !== undefined) {
         this.complain(`a batch is released that a forgotten peer needs: ${textOf(write, peer)}`);
       }
       if (this.drops.isReported(write, peer) && this.isOwed(write, peer)) {
@@ -98,7 +97,7 @@ export class Judge implements Listener {
   isOwed(write: Written, peer: Site): boolean {
     const { origin, topic, duties, skippedFor, isUndone, isDeletedEarly } = write;
     if (isUndone || duties.get(peer) !== 'required' || skippedFor.has(peer) || !origin.hasTopic(topic)) return false;
-    if (this.drops.isAtRisk(write) && !(isOn('drops') && this.drops.isReported(write, peer))) return false;
+    if (this.drops.isAtRisk(write) && !(this.world.isOn('drops') && this.drops.isReported(write, peer))) return false;
     if (origin.isClone && this.#canBeStuck(write)) return false;
     return !(isDeletedEarly && this.#reports.namesLoss(write, peer));
   }

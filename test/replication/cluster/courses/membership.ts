@@ -144,9 +144,10 @@ export class Membership {
 
   #takeJoin(): void {
     const { source } = this;
+    this.takeDeletion();
     this.state = 'in';
     this.joinedAtMs = this.time.nowMs;
-    const isOwed = (write: Written) => source.keeps(write) && !this.#deletedBeforeJoin.has(write);
+    const isOwed = (write: Written) => !this.#deletedBeforeJoin.has(write);
     if (this.#startAt === 'earliest') this.#change('optional', 'required', isOwed);
     else this.#change('excluded', 'optional', ({ topic }) => !source.hasTopic(topic));
   }

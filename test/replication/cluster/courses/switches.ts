@@ -1,13 +1,12 @@
-/** To narrow a failure down, `COURSES_WITHOUT=clones,lag` leaves out kinds of events and checks. */
+/** The kinds of events and checks that a course can leave out, to narrow a failure down. */
 const EVENTS = ['lives', 'lifeless', 'clones', 'lateClocks', 'forgottenPeers', 'unwoken', 'unlisting'] as const;
 const CHECKS = ['health', 'lag', 'drops', 'holds'] as const;
-const SWITCHES: readonly string[] = [...EVENTS, ...CHECKS];
+const SWITCHES = [...EVENTS, ...CHECKS];
 
-const off = new Set(process.env.COURSES_WITHOUT?.split(',').filter((name) => name !== ''));
-for (const name of off) {
-  if (!SWITCHES.includes(name)) throw new Error(`COURSES_WITHOUT has ${name}, which is none of ${SWITCHES.join(', ')}`);
-}
+export type Switch = (typeof SWITCHES)[number];
 
-export function isOn(name: (typeof EVENTS | typeof CHECKS)[number]): boolean {
-  return !off.has(name);
+export function switchOf(name: string): Switch {
+  const found = SWITCHES.find((one) => one === name);
+  if (found === undefined) throw new Error(`expected one of ${SWITCHES.join(', ')}, found ${name}`);
+  return found;
 }

@@ -6,7 +6,7 @@ import { Judge } from './judge.js';
 import { Membership } from './membership.js';
 import { Route } from './route.js';
 import { Site } from './site.js';
-import { isOn } from './switches.js';
+import type { Switch } from './switches.js';
 
 export const HOUR_MS = 3_600_000;
 const CLUSTERS = ['east', 'west', 'north'];
@@ -33,6 +33,7 @@ export class World {
   constructor(
     seed: number,
     private readonly replicate: Replicate,
+    private readonly without: readonly Switch[],
   ) {
     const { time } = this;
     const dice = new Dice(seed);
@@ -44,7 +45,7 @@ export class World {
     const kind = () => dice.pick(['plain', 'plain', 'split', 'split', 'split', 'mixed']);
     this.topics = Array.from({ length: count }, (_, index) => `${kind()}-${index}`);
     const lives = dice.pick(['always', 'always', 'always', 'always', 'later', 'never'] as const);
-    this.lives = !isOn('lives') ? 'never' : isOn('lifeless') ? lives : 'always';
+    this.lives = !this.isOn('lives') ? 'never' : this.isOn('lifeless') ? lives : 'always';
 
     this.hosts = CLUSTERS.map((name) => {
       const without = (['lastPosition', 'backlog'] as const).filter(() => dice.oneIn(2));
@@ -61,7 +62,7 @@ export class World {
       for (const other of this.hosts.filter((one) => one !== host)) {
         const isGiven = !hasLateJoins || dice.oneIn(2);
         const membership = new Membership(host.site, other.site, this.#routeTo(other.site), time, isGiven);
-        membership.isOverlooked = !isGiven && dice.oneIn(3) && isOn('forgottenPeers');
+        membership.isOverlooked = !isGiven && dice.oneIn(3) && this.isOn('forgottenPeers');
         host.memberships.push(membership);
       }
     }
@@ -74,6 +75,10 @@ export class World {
 
   get elapsedMs(): number {
     return this.time.nowMs - this.#startMs;
+  }
+
+  isOn(name: Switch): boolean {
+    return !this.without.includes(name);
   }
 
   addClone({ site, memberships }: Host): Host {
@@ -91,7 +96,7 @@ export class World {
     const { time, dice, replicate, judge } = this;
     const host = new Host(site, { time, dice, replicate, listener: judge });
     const wakes = dice.pick(['always', 'always', 'always', 'sometimes', 'never'] as const);
-    if (isOn('unwoken')) host.wakes = wakes;
+    if (this.isOn('unwoken')) host.wakes = wakes;
     return host;
   }
 
