@@ -86,6 +86,11 @@ const halvingLags = changing(({ status, topicStatus }) => {
   };
 });
 
+const ignoringSenders: Replicate = (store, peers, options) => {
+  const others = ['east', 'west', 'north'].filter((name) => name !== options.cluster);
+  return replicateCluster(store, peers, { ...options, receivesOnlyFrom: others });
+};
+
 const alwaysHealthy = changing(({ status }) => ({ status: () => ({ ...status(), health: 'healthy' }) }));
 
 const FAR = { ledgerId: 2n ** 60n, entryId: 0n };
@@ -100,8 +105,13 @@ const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, without?
   ['ignores the new life of a store whose clock is behind', /^a batch is lost/, ignoringLives, ['lifeless', 'clones']],
   ['halves the lag of a peer', /^the lag of a peer is too low/, halvingLags],
   ['halves the lag of a topic', /^the lag of a topic is too low/, halvingLags],
-  ['releases what a forgotten peer needs', /^a batch is released that a forgotten peer needs/, releasingAll],
-  ['is healthy beside a forgotten peer', /^healthy while a peer is forgotten/, alwaysHealthy],
+  ['releases what a forgotten peer needs', /^a batch is released that a forgotten peer needs/, ignoringSenders],
+  ['is healthy beside a forgotten peer', /^healthy while a peer is forgotten/, ignoringSenders],
+  [
+    'reports a sender that the user has declared',
+    /^a false report forgottenPeer/,
+    (store, peers, options) => replicateCluster(store, peers, { ...options, receivesOnlyFrom: [] }),
+  ],
   ['releases a dropped batch', /^a dropped batch is released/, releasingAll, ['lives']],
   ['is healthy after it has reported a dropped batch', /^healthy while a dropped batch/, alwaysHealthy, ['lives']],
   [

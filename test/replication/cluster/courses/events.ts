@@ -1,5 +1,5 @@
 /** What can happen to one cluster in a round of a course. */
-import { formatSourcePosition } from '../../../../src/modules/entry/index.js';
+import { formatSourcePosition, type SourcePosition } from '../../../../src/modules/entry/index.js';
 import { createLayout, type Segment } from '../../../../src/modules/layout/index.js';
 import type { ClusterReplication } from '../../../../src/replication/index.js';
 import { FORMAT } from '../stage.js';
@@ -102,27 +102,8 @@ export class Events {
       const topic = site.idOf(name);
       if (topic === undefined) continue;
       const segmentIds = site.segmentIdsOf(name);
-      for (const segmentId of segmentIds) {
-        const upTo = replication.deletableUpTo(topic, segmentId);
-        const [first] = site.store.batches(name, segmentId);
-        if (upTo === undefined || first === undefined || !isUpTo(first.position, upTo)) continue;
-        const kept = site.writes.filter((write) => write.topic.name === name && site.keeps(write));
-        site.store.trim(name, upTo, segmentId);
-        for (const write of kept) if (!site.keeps(write)) this.world.judge.takeRelease(this.host, write);
-        for (const membership of this.host.memberships) membership.takeDeletion();
-        this.#tell(`deletes ${name}, segment ${segmentId}, up to ${formatSourcePosition(upTo)}, as allowed`);
-        this.world.judge.count('allowed deletions');
-      }
-      if (segmentIds.length === 1) continue;
-      const pruning = replication
-        .pruneSegments(name, () => true)
-        .then((ids) => {
-          if (ids.length === 0) return;
-          this.#tell(`has pruned the segments ${ids} of ${name}`);
-          for (const membership of this.host.memberships) membership.takePruning(name);
-          this.world.judge.count('prunings');
-        });
-      this.#mayFail(pruning);
+      for (const segmentId of segmentIds) this.#trim(name, segmentId, replication.deletableUpTo(topic, segmentId));
+      if (segmentIds.length > 1) this.#mayFail(this.#prune(replication, name));
     }
   }
 
@@ -132,7 +113,7 @@ export class Events {
     const last = this.world.dice.pick(site.writes.slice(-8));
     if (last === undefined || !site.keeps(last)) return;
     const { topic, segmentId, position } = last;
-    const kept = site.writes.filter((write) => write.topic.name === topic.name && site.keeps(write));
+    const kept = site.keptIn(topic.name);
     site.store.trim(topic.name, position, segmentId);
     for (const write of kept) if (!site.keeps(write)) write.isDeletedEarly = true;
     for (const membership of this.host.memberships) membership.takeDeletion();
@@ -288,6 +269,32 @@ export class Events {
       this.world.judge.takeSkip(this.host, batch);
       this.#mayFail(replication?.skip(batch));
     }
+  }
+
+  #trim(name: string, segmentId: number, upTo: SourcePosition | undefined): void {
+    const { judge, time } = this.world;
+    const { site, memberships } = this.host;
+    const [first] = site.store.batches(name, segmentId);
+    if (upTo === undefined || first === undefined || !isUpTo(first.position, upTo)) return;
+    const kept = site.keptIn(name);
+    site.store.trim(name, upTo, segmentId);
+    this.#tell(`deletes ${name}, segment ${segmentId}, up to ${formatSourcePosition(upTo)}, as allowed`);
+    for (const write of kept) if (!site.keeps(write)) judge.takeRelease(this.host, write, time.nowMs);
+    for (const membership of memberships) membership.takeDeletion();
+    judge.count('allowed deletions');
+  }
+
+  async #prune(replication: ClusterReplication<string>, name: string): Promise<void> {
+    const { judge, time } = this.world;
+    const askedAtMs = time.nowMs;
+    const kept = this.host.site.keptIn(name);
+    const ids = await replication.pruneSegments(name, () => true);
+    if (ids.length === 0) return;
+    this.#tell(`has pruned the segments ${ids} of ${name}`);
+    const pruned = kept.filter(({ segmentId, isUndone }) => ids.includes(segmentId) && !isUndone);
+    for (const write of pruned) judge.takeRelease(this.host, write, askedAtMs);
+    for (const membership of this.host.memberships) membership.takePruning(name);
+    judge.count('prunings');
   }
 
   /** Most events meet in a few topics. */

@@ -55,6 +55,7 @@ export class Host {
     this.#signal = { aborted: false };
     const replication = replicate(site.store, Object.fromEntries(peers), {
       cluster: site.name,
+      receivesOnlyFrom: memberships.filter(({ isDeclared }) => isDeclared).map(({ peer }) => peer.name),
       format: FORMAT,
       wait: time.wait,
       now: site.now,

@@ -33,6 +33,9 @@ export class Reports {
       case 'reusedPositions':
         this.#reusing.add(site);
         return judge.drops.takeReport(site, report);
+      case 'forgottenPeer':
+        if (!judge.written.some((write) => isOf(site, write))) return false;
+        return host.memberships.some((one) => one.peer === peer() && one.canSeemForgotten);
       case 'twoStores':
         return this.world.clone?.site.name === report.peer;
       case 'blocked':

@@ -68,11 +68,11 @@ export class Judge implements Listener {
     this.complain(`a harmless batch is named as blocked: ${site.label}, ${topic.name}, ${position}`);
   }
 
-  /** The host has deleted this batch, as the replication has allowed. */
-  takeRelease({ memberships }: Host, write: Written): void {
-    for (const { peer, forgottenSinceMs } of memberships) {
+  /** The host has deleted this batch, as the replication has allowed at that time. */
+  takeRelease({ memberships }: Host, write: Written, askedAtMs: number): void {
+    for (const { peer, forgottenSinceMs = Infinity } of memberships) {
       if (peer.hasEverHad(write)) continue;
-      if (this.world.isOn('holds') && forgottenSinceMs !== undefined) {
+      if (this.world.isOn('holds') && forgottenSinceMs <= askedAtMs) {
         this.complain(`a batch is released that a forgotten peer needs: ${textOf(write, peer)}`);
       }
       if (this.drops.isReported(write, peer) && this.isOwed(write, peer)) {

@@ -6,19 +6,23 @@ import type { Duty, Site, Written } from './site.js';
 
 /** A process stores a join again that a failover has undone. It has this long, once its store works. */
 const REPAIR_MS = 30_000;
+/** A process stores a new sender within this time, if its store works. */
+const NOTE_MS = 2_000;
 
 export class Membership {
   state: 'out' | 'joining' | 'in' | 'leaving';
   joinedAtMs: number | undefined;
   /** The operator adds this peer only when the faults have ended. */
   isOverlooked = false;
+  /** The option `receivesOnlyFrom` names this peer. It can still be added. */
+  isDeclared = false;
   /** The topics in which a segment was pruned without regard to this peer, after it had left. */
   readonly prunedWithout = new Set<string>();
   /** The peer has no claim to a batch that was deleted before its join, although a failover can bring that batch back. */
   readonly #deletedBeforeJoin = new Set<Written>();
   #startAt: 'earliest' | 'latest' = 'earliest';
   #hasLeft = false;
-  /** The first request of the peer that the running process has answered. */
+  /** The first request of the peer that a replication has answered. */
   #heardAtMs: number | undefined;
   /** A pair joins at most once after the first start. */
   #hasJoinedLate = false;
@@ -46,9 +50,15 @@ export class Membership {
     return this.state === 'in' && this.time.nowMs > this.#storedAtMs;
   }
 
-  /** Since when the source knows of a sender that it has neither added nor removed. */
+  /** False if the source must know that it has added, removed or declared this peer. */
+  get canSeemForgotten(): boolean {
+    if (this.isDeclared) return false;
+    return this.state === 'joining' || this.#isRemovalInDoubt || (this.state === 'out' && !this.#hasLeft);
+  }
+
+  /** Since when the source knows of a sender that it has neither added, removed nor declared. */
   get forgottenSinceMs(): number | undefined {
-    return this.state === 'out' && !this.#hasLeft ? this.#heardAtMs : undefined;
+    return this.state === 'out' && !this.#hasLeft && !this.isDeclared ? this.#heardAtMs : undefined;
   }
 
   /** What the configuration of the source says of this peer. */
@@ -66,6 +76,7 @@ export class Membership {
   cloneFor(clone: Site, route: Route): Membership {
     const membership = new Membership(clone, this.peer, route, this.time, this.state === 'in');
     membership.#startAt = this.#startAt;
+    membership.isDeclared = this.isDeclared;
     return membership;
   }
 
@@ -129,7 +140,8 @@ export class Membership {
 
   /** If neither the store nor a process knows of a join, the next process joins anew. */
   takeCrash(): void {
-    this.#heardAtMs = undefined;
+    const notedAtMs = (this.#heardAtMs ?? 0) + NOTE_MS;
+    if (this.time.nowMs < notedAtMs || this.source.troubledUntilMs + NOTE_MS > notedAtMs) this.#heardAtMs = undefined;
     const undone = this.#undone;
     if (undone === undefined || this.given === undefined || this.time.nowMs > this.#storedAtMs) return;
     this.state = 'joining';

@@ -151,6 +151,10 @@ export class Site {
     return this.store.data(topic.name, segmentId).includes(messages.join(','));
   }
 
+  keptIn(name: string): Written[] {
+    return this.writes.filter((write) => write.topic.name === name && this.keeps(write));
+  }
+
   hasCopyOf({ messages }: Written): boolean {
     return messages.every((message) => this.arrived.has(message));
   }

@@ -63,6 +63,7 @@ export class World {
         const isGiven = !hasLateJoins || dice.oneIn(2);
         const membership = new Membership(host.site, other.site, this.#routeTo(other.site), time, isGiven);
         membership.isOverlooked = !isGiven && dice.oneIn(3) && this.isOn('forgottenPeers');
+        membership.isDeclared = !isGiven && dice.oneIn(4);
         host.memberships.push(membership);
       }
     }
