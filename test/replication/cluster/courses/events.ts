@@ -59,7 +59,7 @@ export class Events {
     judge.takeWrite(write);
     this.#tell(`writes ${messages} to ${name}, segment ${segmentId}, at ${formatSourcePosition(position)}`);
     write.wokenIn = this.host.wake(name, segmentId);
-    if (dice.oneIn(6)) judge.waits.awaitWrite(this.host, write);
+    if (dice.oneIn(judge.drops.isAtRisk(write) ? 2 : 6)) judge.waits.awaitWrite(this.host, write);
   }
 
   producePoison(): void {

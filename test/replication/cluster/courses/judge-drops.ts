@@ -2,6 +2,7 @@
  * Judges the writes of a store without a life whose positions another history has used. A peer can take them for duplicates, and the sender
  * cannot always know that. Once it has reported them, they are owed like any write, until the operator skips them.
  */
+import { parseSourcePosition } from '../../../../src/modules/entry/index.js';
 import type { BlockedBatch, ClusterReport } from '../../../../src/replication/index.js';
 import { covers } from './judge-reports.js';
 import { isUpTo, type Site, type Written } from './site.js';
@@ -36,14 +37,30 @@ export class Drops {
   }
 
   /** Returns false if the entry cannot stand for dropped writes. */
-  takeSkip(site: Site, { peer, topic, segmentId }: BlockedBatch): boolean {
-    const writes = this.#writesAtRisk(site, topic.name).filter((write) => write.segmentId === segmentId);
+  takeSkip(site: Site, { peer, topic, segmentId, position }: BlockedBatch): boolean {
+    const writes = this.#writesAtRisk(site, topic.name).filter(
+      (write) => write.segmentId === segmentId && isUpTo(write.position, parseSourcePosition(position)),
+    );
     for (const write of writes) write.skippedFor.add(this.world.judge.siteOf(peer));
     return writes.length > 0;
   }
 
   isAtRisk(write: Written): boolean {
     return this.#atRisk.has(write);
+  }
+
+  /** No read tells a batch that both histories have from one that only this store has. */
+  isInDoubt({ origin, topic, life }: Written): boolean {
+    const isOfTwin = (other: Written) => other.origin !== origin && other.origin.name === origin.name;
+    const { written } = this.world.judge;
+    return (
+      life === undefined &&
+      written.some((one) => one.life === undefined && one.topic.name === topic.name && isOfTwin(one))
+    );
+  }
+
+  hasRiskIn(site: Site): boolean {
+    return this.#atRisk.keys().some(({ origin }) => origin === site);
   }
 
   isReported(write: Written, peer: Site): boolean {

@@ -26,7 +26,7 @@ export class Waits {
     const isEarly = () => isJudged() && peers().some((peer) => !peer.hasHadCopyOf(write, sinceMs));
     const mayReject = () => {
       const isGone = !site.keeps(write) || site.failedOverAtMs !== undefined;
-      if (judge.drops.isAtRisk(write) || site.hasUnlisted(write.topic.name, sinceMs)) return true;
+      if (judge.drops.isInDoubt(write) || site.hasUnlisted(write.topic.name, sinceMs)) return true;
       return isGone || host.memberships.some(({ peer }) => !judge.isOwed(write, peer));
     };
     this.#watch(host, text, replication.untilCopied(write, options), { isEarly, mayReject });
@@ -46,6 +46,7 @@ export class Waits {
       peers().some((peer) => awaited().some((one) => judge.isOwed(one, peer) && !peer.hasHadCopyOf(one, sinceMs)));
     const mayReject = () => {
       if (options.peer !== undefined && peers().length === 0) return true;
+      if (judge.drops.hasRiskIn(site)) return true;
       return this.world.topics.some((name) => site.hasUnlisted(name, sinceMs - RESPONSE_MS));
     };
     this.#watch(host, text, replication.untilAllCopied(options), { isEarly, mayReject });
