@@ -2,7 +2,7 @@
  * Judges the writes of a store without a life whose positions another history has used. A peer can take them for duplicates, and the sender
  * cannot always know that. Once it has reported them, they are owed like any write, until the operator skips them.
  */
-import { parseSourcePosition } from '../../../../src/modules/entry/index.js';
+import { isSameEntry, parseSourcePosition } from '../../../../src/modules/entry/index.js';
 import type { BlockedBatch, ClusterReport } from '../../../../src/replication/index.js';
 import { covers } from './judge-reports.js';
 import { isUpTo, type Site, type Written } from './site.js';
@@ -11,6 +11,7 @@ import type { World } from './world.js';
 export class Drops {
   /** Each write at risk, with the peers for which a report has named it. */
   readonly #atRisk = new Map<Written, Set<Site>>();
+  readonly #doubles = new Set<Written>();
 
   constructor(private readonly world: World) {}
 
@@ -23,6 +24,7 @@ export class Drops {
     if (lostCopies.some(({ batch }) => isUpTo(position, batch.position))) this.#takeRisk(write);
     for (const other of this.world.judge.written) {
       if (!areRivals(write, other)) continue;
+      if (isSameEntry(position, other.position)) this.#doubles.add(write).add(other);
       if (isUpTo(position, other.position)) this.#takeRisk(write);
       if (isUpTo(other.position, position) && !other.isUndone) this.#takeRisk(other);
     }
@@ -57,6 +59,11 @@ export class Drops {
       life === undefined &&
       written.some((one) => one.life === undefined && one.topic.name === topic.name && isOfTwin(one))
     );
+  }
+
+  /** A write of another history has the very same position. No answer of a peer can tell their copies apart. */
+  hasDouble(write: Written): boolean {
+    return this.#doubles.has(write);
   }
 
   hasRiskIn(site: Site): boolean {

@@ -22,7 +22,7 @@ export class Waits {
     const { options, peers } = this.#choosePeers(host);
     const text = `untilCopied of ${write.messages} in ${write.topic.name}, from ${site.label} to ${options.peer ?? 'all'}`;
     const sinceMs = this.world.time.nowMs - RESPONSE_MS;
-    const isJudged = () => this.world.isOn('drops') || !judge.drops.isAtRisk(write);
+    const isJudged = () => (this.world.isOn('drops') ? !judge.drops.hasDouble(write) : !judge.drops.isAtRisk(write));
     const isEarly = () => isJudged() && peers().some((peer) => !peer.hasHadCopyOf(write, sinceMs));
     const mayReject = () => {
       const isGone = !site.keeps(write) || site.failedOverAtMs !== undefined;
