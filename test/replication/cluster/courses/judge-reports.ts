@@ -70,9 +70,10 @@ export class Reports {
     return this.#reusing.has(site) || this.#losses.some((loss) => loss.site === site);
   }
 
+  /** A clone can report the loss and pass it, before its original has looked. */
   namesLoss(write: Written, peer: Site): boolean {
     return this.#losses.some(({ site, report, writes }) => {
-      return site === write.origin && report.peer === peer.name && write.number < writes && covers(report, write);
+      return isOf(site, write) && report.peer === peer.name && write.number < writes && covers(report, write);
     });
   }
 
