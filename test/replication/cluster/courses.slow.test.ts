@@ -1,12 +1,15 @@
 /**
- * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge excuses no known fault.
- * These need several rare events, and the manual names each. A seed soon gets another course, so the list names none.
+ * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge does not excuse these known faults.
+ * They need several rare events, and the manual names each. A seed soon gets another course, so the list names none.
  *
  * - A topic hangs during a first join, so its deleted history draws a report `trimmed`.
  * - A failover undoes a skip or a deletion that came too early, and the process ends too. `untilCopied` then resolves for that batch.
  * - A write of the state hides the failover that undoes a join at `latest`, and the process ends too. The peer gets the excluded history.
  * - A failover of the source changes the layout and undoes a release, and the peer fails over too. The released batch draws a report `trimmed`.
  * - A segment is pruned while a peer joins again, which draws a report `trimmed` even if it was empty.
+ *
+ * The judge accepts one more: a batch is deleted too early, its progress is lost, and the store has a new life. `trimmed` can then call it missing
+ * although the peer has it.
  */
 import { describe, expect, it } from 'vitest';
 import { type ClusterStore, replicateCluster, type TopicReads } from '../../../src/replication/index.js';

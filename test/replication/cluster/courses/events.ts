@@ -166,7 +166,6 @@ export class Events {
     if (!site.lists(name) || memberships.some(({ state }) => state !== 'in')) return;
     const ms = this.#duration();
     site.store.unlisted.add(name);
-    this.world.unlisted.add(name);
     this.#tell(`does not list ${name} for ${ms} ms`);
     this.world.time.schedule(ms, () => site.relist(name));
   }

@@ -41,7 +41,11 @@ export class Waits {
     const text = `untilAllCopied after write ${judge.nextNumber - 1}, from ${site.label} to ${options.peer ?? 'all'}`;
     const sinceMs = this.world.time.nowMs;
     // The deletion of a topic ends the wait for its writes, even if a failover then brings the topic back.
-    const awaited = () => writes.filter(({ topic }) => (site.deletedAtMs.get(topic.name) ?? 0) < sinceMs);
+    const isKept = ({ topic }: Written) => (site.deletedAtMs.get(topic.name) ?? 0) < sinceMs;
+    // A topic can leave the list before the replication has ever read it there.
+    const known = new Set(this.world.topics.filter((name) => replication.topicStatus(name) !== undefined));
+    const isVisible = ({ topic }: Written) => known.has(topic.name) || !site.hasUnlisted(topic.name, sinceMs);
+    const awaited = () => writes.filter((write) => isKept(write) && isVisible(write));
     const isEarly = () =>
       peers().some((peer) => awaited().some((one) => judge.isOwed(one, peer) && !peer.hasHadCopyOf(one, sinceMs)));
     const mayReject = () => {

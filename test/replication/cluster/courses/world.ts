@@ -25,8 +25,6 @@ export class World {
   /** The names whose topic was deleted on some cluster, and the names for which a merge was requested. */
   readonly deleted = new Set<string>();
   readonly merged = new Set<string>();
-  /** The names that some cluster has left out of `listTopics`. */
-  readonly unlisted = new Set<string>();
   readonly story: string[] = [];
   readonly #startMs: number;
 
