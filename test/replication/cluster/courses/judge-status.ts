@@ -65,7 +65,8 @@ export class Statuses {
     for (const [subject, lagMs] of Object.entries(lags)) {
       if (lagMs === undefined) continue;
       judge.count('judged lags');
-      if (lagMs < ageMs - PRECISION_MS) judge.complain(`the lag of a ${subject} is too low: ${textOf(write, peer)}`);
+      if (lagMs >= ageMs - PRECISION_MS) continue;
+      judge.complain(`the lag of a ${subject} is too low: ${textOf(write, peer)}: ${lagMs} ms after ${ageMs} ms`);
     }
   }
 

@@ -10,6 +10,9 @@ import { Waits } from './judge-waits.js';
 import { INJECTED, POISON, type Site, textOf, type Written } from './site.js';
 import type { World } from './world.js';
 
+/** The lag of idle topics is the time since their last poll. */
+const IDLE_LAG_MS = 10_000;
+
 export class Judge implements Listener {
   readonly complaints = new Set<string>();
   readonly counts = new Map<string, number>();
@@ -151,7 +154,7 @@ export class Judge implements Listener {
     const count = this.world.topics.filter((name) => site.idOf(name) !== undefined).length;
     const behind = memberships.filter(({ peer, state }) => {
       const status = peers.find((one) => one.peer === peer.name);
-      return state !== 'in' || status?.lagMs !== 0 || status.topics.caughtUp !== count;
+      return state !== 'in' || status?.lagMs === undefined || status.lagMs > IDLE_LAG_MS || status.topics.caughtUp !== count;
     });
     return [
       ...problems
