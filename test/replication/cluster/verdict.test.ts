@@ -26,6 +26,8 @@ function verdictAfter({ member, sender, topics, ...cluster }: Changes) {
     record,
     topics: { hasListed: true, failure: undefined, sinceRestoreMs: undefined, ...topics },
     peers: [peer],
+    twins: [],
+    forgotten: { senders: [], hasOwnMessages: undefined },
     ...cluster,
   });
 }
