@@ -313,6 +313,7 @@ export class Events {
 
   #moveClockBy(ms: number): void {
     this.host.site.skewMs += ms;
+    if (ms < 0) this.host.site.hasClockGoneBack = true;
     this.#tell(`moves its clock by ${ms} ms`);
   }
 

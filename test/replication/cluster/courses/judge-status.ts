@@ -1,5 +1,5 @@
 /** Compares each health, lag and state of a topic with the batches that the peers lack. */
-import type { ClusterReplication, ClusterStatus } from '../../../../src/replication/index.js';
+import type { ClusterStatus } from '../../../../src/replication/index.js';
 import type { Host } from './host.js';
 import { type Site, textOf, type Written } from './site.js';
 import type { World } from './world.js';
@@ -28,18 +28,18 @@ export class Statuses {
     for (const { write, peer } of judge.missing(host)) {
       if (!site.lists(write.topic.name)) continue;
       if (isHealthy) this.#judgeHealth(host, write, peer);
-      this.#judgeLag(replication, status, write, peer);
-      this.#judgeState(replication, write, peer);
+      this.#judgeLag(host, status, write, peer);
+      this.#judgeState(host, write, peer);
     }
   }
 
-  #judgeHealth({ startedAtMs }: Host, write: Written, peer: Site): void {
+  #judgeHealth(host: Host, write: Written, peer: Site): void {
     const { judge, time } = this.world;
     if (this.world.isOn('drops') && judge.drops.isReported(write, peer)) {
       judge.complain(`healthy while a dropped batch is not skipped: ${textOf(write, peer)}`);
     }
-    const lostAtMs = Math.max(startedAtMs, peer.failedOverAtMs ?? 0, write.origin.failedOverAtMs ?? 0);
-    const sinceMs = Math.max(write.origin.shownAtMs(write), peer.hasEverHad(write) ? lostAtMs + CHECK_MS : 0);
+    const lostAtMs = Math.max(host.startedAtMs, peer.failedOverAtMs ?? 0, write.origin.failedOverAtMs ?? 0);
+    const sinceMs = Math.max(ageCountsFromMs(host, write, peer), peer.hasEverHad(write) ? lostAtMs + CHECK_MS : 0);
     if (this.world.isOn('health') && time.nowMs - sinceMs > FAR_BEHIND_MS + PRECISION_MS) {
       judge.complain(`healthy while a batch is missing: ${textOf(write, peer)}`);
     }
@@ -55,13 +55,13 @@ export class Statuses {
     }
   }
 
-  /** No sender knows at once that a peer has lost a copy. So only a batch that has never arrived counts. */
-  #judgeLag(replication: ClusterReplication<string>, status: ClusterStatus, write: Written, peer: Site): void {
+  /** No sender knows at once that a peer has lost a copy, or that the host has deleted a batch too early. */
+  #judgeLag(host: Host, status: ClusterStatus, write: Written, peer: Site): void {
     const { judge, time } = this.world;
-    if (!this.world.isOn('lag') || peer.hasEverHad(write)) return;
-    const ageMs = time.nowMs - write.origin.shownAtMs(write);
+    if (!this.world.isOn('lag') || peer.hasEverHad(write) || write.isDeletedEarly) return;
+    const ageMs = time.nowMs - ageCountsFromMs(host, write, peer);
     const lagOfPeer = status.peers.find((one) => one.peer === peer.name)?.lagMs;
-    const lags = { peer: lagOfPeer, topic: statusOfTopic(replication, write, peer)?.lagMs };
+    const lags = { peer: lagOfPeer, topic: statusOfTopic(host, write, peer)?.lagMs };
     for (const [subject, lagMs] of Object.entries(lags)) {
       if (lagMs === undefined) continue;
       judge.count('judged lags');
@@ -70,16 +70,23 @@ export class Statuses {
     }
   }
 
-  #judgeState(replication: ClusterReplication<string>, write: Written, peer: Site): void {
+  #judgeState(host: Host, write: Written, peer: Site): void {
     // Only a check can find what a failover has changed since the write.
     const failedOverAtMs = Math.max(write.origin.failedOverAtMs ?? 0, peer.failedOverAtMs ?? 0);
-    if (write.wokenIn !== replication || failedOverAtMs >= write.atMs) return;
-    if (statusOfTopic(replication, write, peer)?.state !== 'caughtUp') return;
+    if (write.wokenIn !== host.replication || failedOverAtMs >= write.atMs) return;
+    if (statusOfTopic(host, write, peer)?.state !== 'caughtUp') return;
     this.world.judge.complain(`caught up while a batch is missing: ${textOf(write, peer)}`);
   }
 }
 
-function statusOfTopic(replication: ClusterReplication<string>, { topic }: Written, peer: Site) {
-  const status = replication.topicStatus(topic.name);
+/** Only the stored time gives the age of a write from before a start or a join. It is wrong once the clock has gone back. */
+function ageCountsFromMs({ site, startedAtMs, memberships }: Host, write: Written, peer: Site): number {
+  if (!site.hasClockGoneBack) return site.shownAtMs(write);
+  const joinedAtMs = memberships.find((one) => one.peer === peer)?.joinedAtMs ?? 0;
+  return Math.max(site.shownAtMs(write), startedAtMs, joinedAtMs);
+}
+
+function statusOfTopic({ replication }: Host, { topic }: Written, peer: Site) {
+  const status = replication?.topicStatus(topic.name);
   return status?.generation === topic.generation ? status.peers.find((one) => one.peer === peer.name) : undefined;
 }

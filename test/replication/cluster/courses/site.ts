@@ -79,6 +79,7 @@ export class Site {
   inherited: ReadonlySet<Written> | undefined;
   failedOverAtMs: number | undefined;
   skewMs = 0;
+  hasClockGoneBack = false;
   isStrict = false;
   isSlow = false;
   /** Until then, all calls fail, some calls fail, or the calls for one topic fail or hang. */
@@ -180,6 +181,7 @@ export class Site {
     if (this.store.life !== undefined) clone.beginLife();
     clone.inherited = new Set(this.writes);
     clone.skewMs = this.skewMs;
+    clone.hasClockGoneBack = this.hasClockGoneBack;
     return clone;
   }
 
