@@ -88,6 +88,11 @@ export class Host {
     }
   }
 
+  /** Default: for any peer. */
+  hasNewStartFor(name?: string): boolean {
+    return this.memberships.some(({ peer, hasNewStart }) => hasNewStart && (name ?? peer.name) === peer.name);
+  }
+
   /** Returns the replication that was woken. */
   wake(topic: string, segmentId?: number): ClusterReplication<string> | undefined {
     if (this.wakes === 'never' || (this.wakes === 'sometimes' && this.parts.dice.oneIn(2))) return undefined;

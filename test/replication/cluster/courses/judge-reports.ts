@@ -25,6 +25,10 @@ export class Reports {
       case 'trimmed':
         this.#losses.push({ site, report, writes: judge.written.length });
         if (this.#isDoubtOfRejoin(host, report)) return true;
+        if (message.includes('has undone the join')) {
+          const isPassed = (write: Written) => covers(report, write) && write.duties.get(peer()) !== 'required';
+          return host.hasNewStartFor(report.peer) && writes().some(isPassed);
+        }
         return writes().some((write) => covers(report, write) && this.#isLoss(write, peer(), report));
       case 'restored':
         return peer().undoneArrivals.some((one) => one.topic.name === topic && one.batch.origin === site.name);

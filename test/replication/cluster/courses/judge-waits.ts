@@ -50,7 +50,7 @@ export class Waits {
       peers().some((peer) => awaited().some((one) => judge.isOwed(one, peer) && !peer.hasHadCopyOf(one, sinceMs)));
     const mayReject = () => {
       if (options.peer !== undefined && peers().length === 0) return true;
-      if (judge.drops.hasRiskIn(site)) return true;
+      if (judge.drops.hasRiskIn(site) || host.hasNewStartFor(options.peer)) return true;
       return this.world.topics.some((name) => site.hasUnlisted(name, sinceMs - RESPONSE_MS));
     };
     this.#watch(host, text, replication.untilAllCopied(options), { isEarly, mayReject });

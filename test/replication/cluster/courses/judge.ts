@@ -57,7 +57,8 @@ export class Judge implements Listener {
     }
   }
 
-  takeSkip({ site }: Host, batch: BlockedBatch): void {
+  takeSkip(host: Host, batch: BlockedBatch): void {
+    const { site } = host;
     const { peer, topic, segmentId, position } = batch;
     // A position can return after a failover.
     const poisoned = this.written.filter((write) => {
@@ -67,7 +68,7 @@ export class Judge implements Listener {
     });
     this.count('skips');
     for (const write of poisoned) write.skippedFor.add(this.siteOf(peer));
-    if (this.drops.takeSkip(site, batch) || poisoned.length > 0) return;
+    if (this.drops.takeSkip(site, batch) || poisoned.length > 0 || host.hasNewStartFor(peer)) return;
     this.complain(`a harmless batch is named as blocked: ${site.label}, ${topic.name}, ${position}`);
   }
 
@@ -154,7 +155,9 @@ export class Judge implements Listener {
     const count = this.world.topics.filter((name) => site.idOf(name) !== undefined).length;
     const behind = memberships.filter(({ peer, state }) => {
       const status = peers.find((one) => one.peer === peer.name);
-      return state !== 'in' || status?.lagMs === undefined || status.lagMs > IDLE_LAG_MS || status.topics.caughtUp !== count;
+      return (
+        state !== 'in' || status?.lagMs === undefined || status.lagMs > IDLE_LAG_MS || status.topics.caughtUp !== count
+      );
     });
     return [
       ...problems

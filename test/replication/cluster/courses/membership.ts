@@ -16,6 +16,8 @@ export class Membership {
   isOverlooked = false;
   /** The option `receivesOnlyFrom` names this peer. It can still be added. */
   isDeclared = false;
+  /** A failover and a crash can have undone a join at `latest`, so that a new starting point excludes promised batches. */
+  hasNewStart = false;
   /** The topics in which a segment was pruned without regard to this peer, after it had left. */
   readonly prunedWithout = new Set<string>();
   /** The peer has no claim to a batch that was deleted before its join, although a failover can bring that batch back. */
@@ -145,6 +147,7 @@ export class Membership {
     const undone = this.#undone;
     if (undone === undefined || this.given === undefined || this.time.nowMs > this.#storedAtMs) return;
     this.state = 'joining';
+    this.hasNewStart ||= this.#startAt === 'latest';
     this.#change('required', 'optional', ({ atMs }) => this.#startAt === 'earliest' || atMs >= undone.firstAtMs);
   }
 
