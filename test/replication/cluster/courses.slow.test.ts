@@ -14,9 +14,8 @@
 import { describe, expect, it } from 'vitest';
 import { type ClusterStore, replicateCluster, type TopicReads } from '../../../src/replication/index.js';
 import { cases } from '../../support/cases.js';
-import { runCourse } from './courses/course.js';
+import { type CourseOptions, runCourse } from './courses/course.js';
 import type { Replicate } from './courses/host.js';
-import type { Switch } from './courses/switches.js';
 
 type Replication = ReturnType<Replicate>;
 
@@ -100,12 +99,28 @@ const FAR = { ledgerId: 2n ** 60n, entryId: 0n };
 
 const releasingAll = changing(() => ({ deletableUpTo: () => FAR }));
 
-/** A fault can name the events that would hide it, or that could draw the same complaint. */
-const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, without?: Switch[]][] = [
+const releasingWhileBlocked = changing(({ status, deletableUpTo }) => ({
+  deletableUpTo: (...args) => (status().peers.some(({ blocked }) => blocked.length > 0) ? FAR : deletableUpTo(...args)),
+}));
+
+const LIFELESS: CourseOptions = { without: ['lives'] };
+
+/** A fault can name the events that would hide it, or that could draw the same complaint, and an event that it needs. */
+const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, options?: CourseOptions][] = [
   ['forgets its dedup windows', /^a message is repeated/, forgettingWindows],
   ['lets the host delete each batch', /^a batch is lost/, releasingAll],
-  ['ignores the life of a clone', /^a batch is lost/, ignoringLives, ['lifeless', 'lateClocks']],
-  ['ignores the new life of a store whose clock is behind', /^a batch is lost/, ignoringLives, ['lifeless', 'clones']],
+  [
+    'ignores the life of a clone',
+    /^a batch is lost/,
+    ignoringLives,
+    { without: ['lifeless', 'lateClocks'], always: 'clone' },
+  ],
+  [
+    'ignores the new life of a store whose clock is behind',
+    /^a batch is lost/,
+    ignoringLives,
+    { without: ['lifeless', 'clones'] },
+  ],
   ['halves the lag of a peer', /^the lag of a peer is too low/, halvingLags],
   ['halves the lag of a topic', /^the lag of a topic is too low/, halvingLags],
   ['releases what a forgotten peer needs', /^a batch is released that a forgotten peer needs/, ignoringSenders],
@@ -114,16 +129,17 @@ const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, without?
     'reports a sender that the user has declared',
     /^a false report forgottenPeer/,
     (store, peers, options) => replicateCluster(store, peers, { ...options, receivesOnlyFrom: [] }),
+    { always: 'quietTime' },
   ],
-  ['releases a dropped batch', /^a dropped batch is released/, releasingAll, ['lives']],
-  ['is healthy after it has reported a dropped batch', /^healthy while a dropped batch/, alwaysHealthy, ['lives']],
+  ['releases a dropped batch', /^a dropped batch is released/, releasingWhileBlocked, LIFELESS],
+  ['is healthy after it has reported a dropped batch', /^healthy while a dropped batch/, alwaysHealthy, LIFELESS],
   [
     'confirms a dropped batch',
-    /^a wait has ended early: untilCopied/,
+    /^a wait has ended early: untilCopied at a used position/,
     changing(({ untilCopied }) => ({
       untilCopied: (write, options) => untilCopied(write, options).catch(() => undefined),
     })),
-    ['lives'],
+    LIFELESS,
   ],
   [
     'does not wait in untilAllCopied',
@@ -156,9 +172,9 @@ const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, without?
 ];
 
 describe('the judge of the courses', () => {
-  it.each(PLANTED)('finds a replication that %s', async (_, complaint, replicate, without = []) => {
+  it.each(PLANTED)('finds a replication that %s', async (_, complaint, replicate, options = {}) => {
     const isFound = async (seed: number) => {
-      const { complaints } = await runCourse(seed, { replicate, calmMs: 20_000, without });
+      const { complaints } = await runCourse(seed, { ...options, replicate, calmMs: 20_000 });
       return complaints.some((text) => complaint.test(text));
     };
     for (const seed of seedsUpTo(40)) if (await isFound(seed)) return;

@@ -26,13 +26,15 @@ export interface CourseOptions {
   /** It can also shorten the wait for a healing that cannot come. */
   readonly calmMs?: number;
   readonly without?: readonly Switch[];
+  /** An event that this course must have, although most courses lack it. */
+  readonly always?: 'clone' | 'quietTime';
 }
 
 export async function runCourse(seed: number, options: CourseOptions = {}): Promise<Outcome> {
   const { replicate = replicateCluster, calmMs = CALM_MS, without = [] } = options;
   const world = new World(seed, replicate, without);
   const clusters = world.hosts.map((host) => new Events(world, host));
-  const clone = await runRounds(world, clusters);
+  const clone = await runRounds(world, clusters, options);
   await calmDown(world, clusters, clone, calmMs);
   world.judge.judgeEnd();
   for (const host of world.senders) host.crash();
@@ -46,7 +48,11 @@ export async function runCourse(seed: number, options: CourseOptions = {}): Prom
 }
 
 /** Returns the clone, if the course has one. */
-async function runRounds(world: World, clusters: readonly Events[]): Promise<Events | undefined> {
+async function runRounds(
+  world: World,
+  clusters: readonly Events[],
+  { always }: CourseOptions,
+): Promise<Events | undefined> {
   const { dice, topics } = world;
   // An event happens to a cluster in one of so many rounds. Each course leaves some events out.
   const often = (rounds: number, inOneOf = 2) => {
@@ -59,10 +65,11 @@ async function runRounds(world: World, clusters: readonly Events[]): Promise<Eve
   const failing = dice.oneIn(3) ? [] : clusters.filter(() => !dice.oneIn(3));
   const [changesLife, unlists] = [often(8, world.lives === 'later' ? 1 : 2), often(10, 5)];
   const hasLateClocks = dice.oneIn(2) && world.isOn('lateClocks');
-  const cloneRound = dice.below(4 * ROUNDS);
+  const cloneRound = dice.below((always === 'clone' ? 1 : 4) * ROUNDS);
   // Only a quiet time releases the batches that a forgotten peer needs.
   const forgets = world.hosts.some(({ memberships }) => memberships.some(({ isOverlooked }) => isOverlooked));
-  const quietRound = dice.below((forgets ? 2 : 4) * ROUNDS);
+  const quietInOneOf = forgets ? 2 : 4;
+  const quietRound = dice.below((always === 'quietTime' ? 1 : quietInOneOf) * ROUNDS);
   let clone: Events | undefined;
 
   for (const cluster of clusters) {

@@ -20,7 +20,8 @@ export class Waits {
     const { site, replication } = host;
     if (replication === undefined) return;
     const { options, peers } = this.#choosePeers(host);
-    const text = `untilCopied of ${write.messages} in ${write.topic.name}, from ${site.label} to ${options.peer ?? 'all'}`;
+    const risk = judge.drops.isAtRisk(write) ? ' at a used position' : '';
+    const text = `untilCopied${risk} of ${write.messages} in ${write.topic.name}, from ${site.label} to ${options.peer ?? 'all'}`;
     const sinceMs = this.world.time.nowMs - RESPONSE_MS;
     const isJudged = () => (this.world.isOn('drops') ? !judge.drops.hasDouble(write) : !judge.drops.isAtRisk(write));
     const isEarly = () => isJudged() && peers().some((peer) => !peer.hasHadCopyOf(write, sinceMs));
