@@ -6,10 +6,11 @@
  * - A failover undoes a skip or a deletion that came too early, and the process ends too. `untilCopied` then resolves for that batch.
  * - A write of the state hides the failover that undoes a join at `latest`, and the process ends too. The peer gets the excluded history.
  * - A failover of the source changes the layout and undoes a release, and the peer fails over too. The released batch draws a report `trimmed`.
+ * - Failovers undo a join at `latest`, and the process ends too. Excluded history that was deleted draws a report `trimmed`.
  * - A segment is pruned while a peer joins again, which draws a report `trimmed` even if it was empty.
  *
- * The judge accepts one more: a batch is deleted too early, its progress is lost, and the store has a new life. `trimmed` can then call it missing
- * although the peer has it.
+ * The judge accepts one more: a batch is deleted too early or while its peer is no member, its progress is lost, and the store has a new life.
+ * `trimmed` can then call it missing although the peer has it.
  */
 import { describe, expect, it } from 'vitest';
 import { type ClusterStore, replicateCluster, type TopicReads } from '../../../src/replication/index.js';

@@ -61,9 +61,13 @@ export class Drops {
     );
   }
 
-  /** A write of another history has the very same position. No answer of a peer can tell their copies apart. */
-  hasDouble(write: Written): boolean {
-    return this.#doubles.has(write);
+  /** True if this write or a later one has the very position of a write of another history. The peer then shows a copy that this log explains. */
+  hasDouble({ origin, topic, segmentId, position }: Written): boolean {
+    return this.#doubles.values().some((double) => {
+      const isInSegment =
+        double.origin === origin && double.topic.name === topic.name && double.segmentId === segmentId;
+      return isInSegment && isUpTo(position, double.position);
+    });
   }
 
   hasRiskIn(site: Site): boolean {

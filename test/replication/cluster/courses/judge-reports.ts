@@ -86,11 +86,11 @@ export class Reports {
     if (!write.isDeletedEarly && (write.isUndone || write.origin.keeps(write))) return false;
     const viewMs = this.world.time.nowMs - VIEW_AGE_MS;
     if (write.messages.some((one) => (peer.arrived.get(one)?.atMs ?? Infinity) >= viewMs)) return true;
-    // A deleted batch no longer names its life. If its progress was not stored, no sender knows the key of its copy.
-    if (write.isDeletedEarly && write.life !== write.origin.store.life) return true;
     // A doubt is right only if the host has deleted a batch there too early, or while the peer was no member.
     const isUnreleased = write.isDeletedEarly === true || write.duties.get(peer) === 'optional';
-    return isUnreleased && message.includes('can be missing');
+    // A deleted batch no longer names its life. Without its progress, no sender knows the key of its copy.
+    const isKeyUnknown = write.life !== write.origin.store.life;
+    return isUnreleased && (message.includes('can be missing') || isKeyUnknown);
   }
 
   /** No record shows what a segment had that was pruned while the peer was no member. */
