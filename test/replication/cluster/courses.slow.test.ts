@@ -1,17 +1,21 @@
 /**
- * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge excuses no known fault.
- * These need several rare events, and the manual names each. A seed soon gets another course, so the list names none.
+ * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge does not excuse these known faults.
+ * They need several rare events, and the manual names each. A seed soon gets another course, so the list names none.
  *
  * - A topic hangs during a first join, so its deleted history draws a report `trimmed`.
  * - A failover undoes a skip or a deletion that came too early, and the process ends too. `untilCopied` then resolves for that batch.
  * - A write of the state hides the failover that undoes a join at `latest`, and the process ends too. The peer gets the excluded history.
  * - A failover of the source changes the layout and undoes a release, and the peer fails over too. The released batch draws a report `trimmed`.
+ * - Failovers undo a join at `latest`, and the process ends too. Excluded history that was deleted draws a report `trimmed`.
  * - A segment is pruned while a peer joins again, which draws a report `trimmed` even if it was empty.
+ *
+ * The judge accepts one more: a batch is deleted too early or while its peer is no member, its progress is lost, and the store has a new life.
+ * `trimmed` can then call it missing although the peer has it.
  */
 import { describe, expect, it } from 'vitest';
-import { type ClusterStore, replicateCluster } from '../../../src/replication/index.js';
+import { type ClusterStore, replicateCluster, type TopicReads } from '../../../src/replication/index.js';
 import { cases } from '../../support/cases.js';
-import { runCourse } from './courses/course.js';
+import { type CourseOptions, runCourse } from './courses/course.js';
 import type { Replicate } from './courses/host.js';
 
 type Replication = ReturnType<Replicate>;
@@ -35,29 +39,114 @@ function changing(change: (replication: Replication) => Partial<Replication>): R
   };
 }
 
-/** The store answers each question for a dedup window as if it had none, but only within a transaction. */
-function forgettingWindows(store: ClusterStore<string>): ClusterStore<string> {
-  return {
-    listTopics: () => store.listTopics(),
-    topic: (name) => store.topic(name),
-    loadState: () => store.loadState(),
-    saveState: (text) => store.saveState(text),
-    transaction: (name, work) =>
-      store.transaction(name, (topic) =>
-        work({ ...topic, get: async (key) => (key.includes('/window/') ? undefined : topic.get(key)) }),
-      ),
+function withStore(change: (store: ClusterStore<string>) => Partial<ClusterStore<string>>): Replicate {
+  return (store, peers, options) => {
+    const whole: ClusterStore<string> = {
+      listTopics: () => store.listTopics(),
+      topic: (name) => store.topic(name),
+      loadState: () => store.loadState(),
+      saveState: (text) => store.saveState(text),
+      transaction: (name, work) => store.transaction(name, work),
+    };
+    return replicateCluster({ ...whole, ...change(store) }, peers, options);
   };
 }
 
+/** The store answers each question for a dedup window as if it had none, but only within a transaction. */
+const forgettingWindows = withStore((store) => ({
+  transaction: (name, work) =>
+    store.transaction(name, (topic) =>
+      work({ ...topic, get: async (key) => (key.includes('/window/') ? undefined : topic.get(key)) }),
+    ),
+}));
+
+function withoutLives<Reads extends TopicReads<string>>(topic: Reads): Reads {
+  const facts: Reads['facts'] = async () => {
+    const found = await topic.facts();
+    return found && { ...found, life: undefined };
+  };
+  const read: Reads['read'] = async (...args) => {
+    const { batches, deletedUpTo } = await topic.read(...args);
+    return { batches: batches.map((batch) => ({ ...batch, life: undefined })), deletedUpTo };
+  };
+  return { ...topic, facts, read };
+}
+
+const ignoringLives = withStore((store) => ({
+  topic: (name) => withoutLives(store.topic(name)),
+  transaction: (name, work) => store.transaction(name, (topic) => work(withoutLives(topic))),
+}));
+
+const halvingLags = changing(({ status, topicStatus }) => {
+  const halved = <Peer extends { readonly lagMs: number | undefined }>(peers: readonly Peer[]) =>
+    peers.map((peer) => ({ ...peer, lagMs: peer.lagMs && peer.lagMs / 2 }));
+  return {
+    status: () => ({ ...status(), peers: halved(status().peers) }),
+    topicStatus(name) {
+      const topic = topicStatus(name);
+      return topic && { ...topic, peers: halved(topic.peers) };
+    },
+  };
+});
+
+const ignoringSenders: Replicate = (store, peers, options) => {
+  const others = ['east', 'west', 'north'].filter((name) => name !== options.cluster);
+  return replicateCluster(store, peers, { ...options, receivesOnlyFrom: others });
+};
+
+const alwaysHealthy = changing(({ status }) => ({ status: () => ({ ...status(), health: 'healthy' }) }));
+
 const FAR = { ledgerId: 2n ** 60n, entryId: 0n };
 
-const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate][] = [
+const releasingAll = changing(() => ({ deletableUpTo: () => FAR }));
+
+const releasingWhileBlocked = changing(({ status, deletableUpTo }) => ({
+  deletableUpTo: (...args) => (status().peers.some(({ blocked }) => blocked.length > 0) ? FAR : deletableUpTo(...args)),
+}));
+
+const LIFELESS: CourseOptions = { without: ['lives'] };
+
+/** A fault can name the events that would hide it, or that could draw the same complaint, and an event that it needs. */
+const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, options?: CourseOptions][] = [
+  ['forgets its dedup windows', /^a message is repeated/, forgettingWindows],
+  ['lets the host delete each batch', /^a batch is lost/, releasingAll],
   [
-    'forgets its dedup windows',
-    /^a message is repeated/,
-    (store, peers, options) => replicateCluster(forgettingWindows(store), peers, options),
+    'ignores the life of a clone',
+    /^a batch is lost/,
+    ignoringLives,
+    { without: ['lifeless', 'lateClocks'], always: 'clone' },
   ],
-  ['lets the host delete each batch', /^a batch is lost/, changing(() => ({ deletableUpTo: () => FAR }))],
+  [
+    'ignores the new life of a store whose clock is behind',
+    /^a batch is lost/,
+    ignoringLives,
+    { without: ['lifeless', 'clones'] },
+  ],
+  ['halves the lag of a peer', /^the lag of a peer is too low/, halvingLags],
+  ['halves the lag of a topic', /^the lag of a topic is too low/, halvingLags],
+  ['releases what a forgotten peer needs', /^a batch is released that a forgotten peer needs/, ignoringSenders],
+  ['is healthy beside a forgotten peer', /^healthy while a peer is forgotten/, ignoringSenders],
+  [
+    'reports a sender that the user has declared',
+    /^a false report forgottenPeer/,
+    (store, peers, options) => replicateCluster(store, peers, { ...options, receivesOnlyFrom: [] }),
+    { always: 'quietTime' },
+  ],
+  ['releases a dropped batch', /^a dropped batch is released/, releasingWhileBlocked, LIFELESS],
+  ['is healthy after it has reported a dropped batch', /^healthy while a dropped batch/, alwaysHealthy, LIFELESS],
+  [
+    'confirms a dropped batch',
+    /^a wait has ended early: untilCopied at a used position/,
+    changing(({ untilCopied }) => ({
+      untilCopied: (write, options) => untilCopied(write, options).catch(() => undefined),
+    })),
+    LIFELESS,
+  ],
+  [
+    'does not wait in untilAllCopied',
+    /^a wait has ended early: untilAllCopied/,
+    changing(() => ({ untilAllCopied: async () => undefined })),
+  ],
   [
     'reports no loss',
     /^a batch is lost/,
@@ -75,11 +164,7 @@ const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate][] = [
       }),
   ],
   ['does not wait in untilCopied', /^a wait has ended early/, changing(() => ({ untilCopied: async () => undefined }))],
-  [
-    'is always healthy',
-    /^healthy while a batch is missing/,
-    changing(({ status }) => ({ status: () => ({ ...status(), health: 'healthy' }) })),
-  ],
+  ['is always healthy', /^healthy while a batch is missing/, alwaysHealthy],
   [
     'starts each peer at the earliest message',
     /^an excluded message has come/,
@@ -88,9 +173,9 @@ const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate][] = [
 ];
 
 describe('the judge of the courses', () => {
-  it.each(PLANTED)('finds a replication that %s', async (_, complaint, replicate) => {
+  it.each(PLANTED)('finds a replication that %s', async (_, complaint, replicate, options = {}) => {
     const isFound = async (seed: number) => {
-      const { complaints } = await runCourse(seed, replicate, 20_000);
+      const { complaints } = await runCourse(seed, { ...options, replicate, calmMs: 20_000 });
       return complaints.some((text) => complaint.test(text));
     };
     for (const seed of seedsUpTo(40)) if (await isFound(seed)) return;

@@ -10,6 +10,7 @@ const VIEW_AGE_MS = 3_000;
 
 export class Reports {
   readonly #losses: { readonly site: Site; readonly report: ClusterReport; readonly writes: number }[] = [];
+  readonly #reusing = new Set<Site>();
 
   constructor(private readonly world: World) {}
 
@@ -19,16 +20,28 @@ export class Reports {
     const { judge, deleted, merged } = this.world;
     const { code, topic = '', message } = report;
     const peer = () => judge.siteOf(report.peer);
-    const writes = () => judge.written.filter((write) => write.origin === site && write.topic.name === topic);
+    const writes = () => judge.written.filter((write) => isOf(site, write) && write.topic.name === topic);
     switch (code) {
       case 'trimmed':
         this.#losses.push({ site, report, writes: judge.written.length });
         if (this.#isDoubtOfRejoin(host, report)) return true;
+        if (message.includes('has undone the join')) {
+          const isPassed = (write: Written) => covers(report, write) && write.duties.get(peer()) !== 'required';
+          return host.hasNewStartFor(report.peer) && writes().some(isPassed);
+        }
         return writes().some((write) => covers(report, write) && this.#isLoss(write, peer(), report));
       case 'restored':
         return peer().undoneArrivals.some((one) => one.topic.name === topic && one.batch.origin === site.name);
       case 'sourceRestored':
-        return site.failedOverAtMs !== undefined;
+        return this.canSeemRestored(site);
+      case 'reusedPositions':
+        this.#reusing.add(site);
+        return judge.drops.takeReport(site, report);
+      case 'forgottenPeer':
+        if (!judge.written.some((write) => isOf(site, write))) return false;
+        return host.memberships.some((one) => one.peer === peer() && one.canSeemForgotten);
+      case 'twoStores':
+        return this.world.clone?.site.name === report.peer;
       case 'blocked':
         return writes().some(({ position, messages }) => {
           return formatSourcePosition(position) === report.upTo && messages.join().includes(POISON);
@@ -49,13 +62,22 @@ export class Reports {
     }
   }
 
-  hasLoss(site: Site): boolean {
-    return this.#losses.some((loss) => loss.site === site);
+  /** A clone is a restored backup of its original. Without a life, its copies look to the original like those of lost writes. */
+  canSeemRestored(site: Site): boolean {
+    if (site.failedOverAtMs !== undefined || site.isClone) return true;
+    return this.world.judge.written.some(
+      ({ origin, life }) => origin.isClone && origin.name === site.name && life === undefined,
+    );
   }
 
+  hasLoss(site: Site): boolean {
+    return this.#reusing.has(site) || this.#losses.some((loss) => loss.site === site);
+  }
+
+  /** A clone can report the loss and pass it, before its original has looked. */
   namesLoss(write: Written, peer: Site): boolean {
     return this.#losses.some(({ site, report, writes }) => {
-      return site === write.origin && report.peer === peer.name && write.number < writes && covers(report, write);
+      return isOf(site, write) && report.peer === peer.name && write.number < writes && covers(report, write);
     });
   }
 
@@ -66,7 +88,9 @@ export class Reports {
     if (write.messages.some((one) => (peer.arrived.get(one)?.atMs ?? Infinity) >= viewMs)) return true;
     // A doubt is right only if the host has deleted a batch there too early, or while the peer was no member.
     const isUnreleased = write.isDeletedEarly === true || write.duties.get(peer) === 'optional';
-    return isUnreleased && message.includes('can be missing');
+    // A deleted batch no longer names its life. Without its progress, no sender knows the key of its copy.
+    const isKeyUnknown = write.life !== write.origin.store.life;
+    return isUnreleased && (message.includes('can be missing') || isKeyUnknown);
   }
 
   /** No record shows what a segment had that was pruned while the peer was no member. */
@@ -91,8 +115,12 @@ export class Reports {
   }
 }
 
+function isOf(site: Site, write: Written): boolean {
+  return write.origin === site || site.descendsFrom(write);
+}
+
 /** A report about pruned ancestors names a segment that the source still has, and no range. */
-function covers(report: ClusterReport, { topic, segmentId, position }: Written): boolean {
+export function covers(report: ClusterReport, { topic, segmentId, position }: Written): boolean {
   if (report.topic !== topic.name) return false;
   if (/pruned (an ancestor|that segment)/.test(report.message)) return segmentId < (report.segmentId as number);
   const [after, upTo] = [report.after, report.upTo].map((text) => (text ? parseSourcePosition(text) : undefined));

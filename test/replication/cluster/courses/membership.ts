@@ -6,16 +6,26 @@ import type { Duty, Site, Written } from './site.js';
 
 /** A process stores a join again that a failover has undone. It has this long, once its store works. */
 const REPAIR_MS = 30_000;
+/** A process stores a new sender within this time, if its store works. */
+const NOTE_MS = 2_000;
 
 export class Membership {
   state: 'out' | 'joining' | 'in' | 'leaving';
   joinedAtMs: number | undefined;
+  /** The operator adds this peer only when the faults have ended. */
+  isOverlooked = false;
+  /** The option `receivesOnlyFrom` names this peer. It can still be added. */
+  isDeclared = false;
+  /** A failover and a crash can have undone a join at `latest`, so that a new starting point excludes promised batches. */
+  hasNewStart = false;
   /** The topics in which a segment was pruned without regard to this peer, after it had left. */
   readonly prunedWithout = new Set<string>();
   /** The peer has no claim to a batch that was deleted before its join, although a failover can bring that batch back. */
   readonly #deletedBeforeJoin = new Set<Written>();
   #startAt: 'earliest' | 'latest' = 'earliest';
   #hasLeft = false;
+  /** The first request of the peer that a replication has answered. */
+  #heardAtMs: number | undefined;
   /** A pair joins at most once after the first start. */
   #hasJoinedLate = false;
   /** A failover can have made the peer a member again. */
@@ -36,6 +46,23 @@ export class Membership {
     return this.state === 'in' && !this.#hasJoinedLate;
   }
 
+  /** True if the store says the same of this peer as the configuration. */
+  get isSettled(): boolean {
+    if (this.state === 'out') return !this.#isRemovalInDoubt;
+    return this.state === 'in' && this.time.nowMs > this.#storedAtMs;
+  }
+
+  /** False if the source must know that it has added, removed or declared this peer. */
+  get canSeemForgotten(): boolean {
+    if (this.isDeclared) return false;
+    return this.state === 'joining' || this.#isRemovalInDoubt || (this.state === 'out' && !this.#hasLeft);
+  }
+
+  /** Since when the source knows of a sender that it has neither added, removed nor declared. */
+  get forgottenSinceMs(): number | undefined {
+    return this.state === 'out' && !this.#hasLeft && !this.isDeclared ? this.#heardAtMs : undefined;
+  }
+
   /** What the configuration of the source says of this peer. */
   get given(): Peer<string> | undefined {
     const isGiven = this.state === 'in' || this.state === 'joining';
@@ -45,6 +72,14 @@ export class Membership {
   get dutyOfNewWrite(): Duty {
     if (this.state === 'in') return 'required';
     return this.state === 'out' && !this.#isRemovalInDoubt ? 'excluded' : 'optional';
+  }
+
+  /** The same configuration in a clone of the source. */
+  cloneFor(clone: Site, route: Route): Membership {
+    const membership = new Membership(clone, this.peer, route, this.time, this.state === 'in');
+    membership.#startAt = this.#startAt;
+    membership.isDeclared = this.isDeclared;
+    return membership;
   }
 
   join(replication: ClusterReplication<string>, startAt: 'earliest' | 'latest'): void {
@@ -80,6 +115,10 @@ export class Membership {
     }
   }
 
+  takeRequest(): void {
+    this.#heardAtMs ??= this.time.nowMs;
+  }
+
   takeDeletion(): void {
     if (this.state === 'in') return;
     for (const write of this.source.writes) if (!this.source.keeps(write)) this.#deletedBeforeJoin.add(write);
@@ -103,9 +142,12 @@ export class Membership {
 
   /** If neither the store nor a process knows of a join, the next process joins anew. */
   takeCrash(): void {
+    const notedAtMs = (this.#heardAtMs ?? 0) + NOTE_MS;
+    if (this.time.nowMs < notedAtMs || this.source.troubledUntilMs + NOTE_MS > notedAtMs) this.#heardAtMs = undefined;
     const undone = this.#undone;
     if (undone === undefined || this.given === undefined || this.time.nowMs > this.#storedAtMs) return;
     this.state = 'joining';
+    this.hasNewStart ||= this.#startAt === 'latest';
     this.#change('required', 'optional', ({ atMs }) => this.#startAt === 'earliest' || atMs >= undone.firstAtMs);
   }
 
@@ -117,9 +159,10 @@ export class Membership {
 
   #takeJoin(): void {
     const { source } = this;
+    this.takeDeletion();
     this.state = 'in';
     this.joinedAtMs = this.time.nowMs;
-    const isOwed = (write: Written) => source.keeps(write) && !this.#deletedBeforeJoin.has(write);
+    const isOwed = (write: Written) => !this.#deletedBeforeJoin.has(write);
     if (this.#startAt === 'earliest') this.#change('optional', 'required', isOwed);
     else this.#change('excluded', 'optional', ({ topic }) => !source.hasTopic(topic));
   }
