@@ -125,6 +125,17 @@ describe('the writes that a peer has dropped', () => {
     expect(stage.waitsIn('rejected')).toEqual(dropped);
   });
 
+  it('keep the lag unknown while the sender goes over to a new life', async () => {
+    const stage = await afterLostStore();
+    const { east } = stage;
+    await stage.writeMany(3, 5_000);
+    const lags = new Set<number | undefined>();
+    east.store.before = () => void lags.add(east.replication.topicStatus('t')?.peers[0]?.lagMs);
+    east.store.life = 'new';
+    await stage.writeMany(1, 5_000);
+    expect([...lags]).toEqual([undefined]);
+  });
+
   it('end as soon as the store takes a life, although its clock is still behind', async () => {
     const stage = await newForkStage({});
     const { east } = stage;

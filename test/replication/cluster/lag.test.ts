@@ -62,6 +62,21 @@ describe('the clock of the lag', () => {
     expect(replication.status().problems.join()).toContain('is 70 s behind');
   });
 
+  it('outlasts a new send of its peer, although the clock has gone back to the stored time of the write', async () => {
+    const { east, pass, settle, time } = newStage(['east', 'west']);
+    east.create('orders');
+    east.to('west').before = ({ batches }) => batches.length > 0 && hang();
+    let backMs = 0;
+    const replication = east.start({ now: () => time.nowMs - backMs });
+    await pass(SECOND);
+    east.produce('orders', 'a');
+    await pass(40 * SECOND);
+    backMs = 40 * SECOND;
+    await settle(replication.addPeer('west', { send: (request) => east.to('west').send(request) }));
+    await pass(10 * SECOND);
+    expect(east.peerStatus('west')?.lagMs).toBeGreaterThanOrEqual(49 * SECOND);
+  });
+
   it('starts with the join of a peer that is added after late timers', async () => {
     const { east, pass, settle, time } = newStage(['east', 'west'], { without: ['backlog'] });
     east.create('orders');

@@ -20,6 +20,8 @@ export class GivenPeer<Data> {
   #sending: Sending | undefined;
   /** Since when the peer has had no sender. */
   #waitsSinceMs: number;
+  /** As of the end of the last sender. */
+  #seenAtMs: number | undefined;
   readonly #waiters: { resolve(): void; reject(error: unknown): void }[] = [];
 
   constructor(
@@ -92,6 +94,7 @@ export class GivenPeer<Data> {
       send: this.joining.excludesBatches ? guardedSend : (request) => peer.send(request),
       maxBytesPerSecond: peer.maxBytesPerSecond,
       waitsSinceMs: this.#waitsSinceMs,
+      seenAtMs: this.#seenAtMs,
       join: latestJoin && { id: latestJoin.id, owedAfter: (earlierId) => owedAfter(latestJoin, earlierId) },
       confirmStart: async (topic, hasProgress) => {
         if (!this.joining.guardsStart(topic)) return;
@@ -105,6 +108,7 @@ export class GivenPeer<Data> {
 
   #stop(): void {
     if (this.#sending === undefined) return;
+    this.#seenAtMs = this.#sending.sender.seenAtMs;
     this.#sending = undefined;
     this.#waitsSinceMs = this.context.clock.elapsedMs;
     this.senders.leave(this.name);

@@ -252,6 +252,12 @@ export class Pair<Data, Message extends MessageHashes> {
     this.interrupt('urgent');
   }
 
+  /** The next loop knows the dropped batches only when it has loaded the progress. Until then, the lag must stay unknown. */
+  takeNewLife(): void {
+    this.isOld ||= this.drops.length > 0;
+    this.takeLoss();
+  }
+
   /** A fault of the loop itself must not end the other topics. */
   takeCrash(open: OpenLoop<Data, Message>, cause: unknown): void {
     if (open !== this.#open) return;

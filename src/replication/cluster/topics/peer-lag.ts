@@ -18,7 +18,7 @@ export class PeerLag<Data, Message extends MessageHashes> {
   constructor(private readonly sources: LagSources<Data, Message>) {}
 
   /** The peer has each write from before `atMs`. The topic is undefined if the list of topics is older than each look. */
-  get #leastSeen(): { readonly atMs: number; readonly topic: string | undefined } {
+  get leastSeen(): { readonly atMs: number; readonly topic: string | undefined } {
     const { catalog, tally } = this.sources;
     let atMs = catalog.seenAtMs;
     let topic: string | undefined;
@@ -38,7 +38,7 @@ export class PeerLag<Data, Message extends MessageHashes> {
 
   status(nowMs: number): Pick<SenderStatus, 'lagMs' | 'knownLagMs' | 'leastSeenTopic'> {
     const { catalog, poller, tally } = this.sources;
-    const { atMs, topic } = this.#leastSeen;
+    const { atMs, topic } = this.leastSeen;
     let isKnown = !catalog.isBlind && !poller.failsOnUnread && tally.unreadable.size === 0 && !tally.hasDrops;
     let knownLagMs = 0;
     for (const pair of tally.lagging) {

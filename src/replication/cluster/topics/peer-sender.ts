@@ -23,11 +23,13 @@ import type { Topic } from './topic.js';
 const CHECK_EVERY_MS = 10_000;
 
 /** What the members control of a sender. */
-export type SenderControls = Pick<PeerSender<unknown, MessageHashes>, 'setPaused' | 'setTopicPaused'>;
+export type SenderControls = Pick<PeerSender<unknown, MessageHashes>, 'setPaused' | 'setTopicPaused' | 'seenAtMs'>;
 
 export interface GuardedPeer<Data> extends Peer<Data> {
   /** The elapsed time of the clock since which the peer has waited for this sender, for example because the store was down at the start. */
   readonly waitsSinceMs?: number;
+  /** That of the sender which this one replaces. The stored time of a write cannot stand in for it, because the clock can have gone back. */
+  readonly seenAtMs?: number | undefined;
   /** Its join at the latest message. `owedAfter` gets the id of an earlier join that the peer remembers. */
   readonly join?:
     | { readonly id: string; owedAfter(earlierId: string | undefined): SourcePosition | undefined }
@@ -115,6 +117,11 @@ export class PeerSender<Data, Message extends MessageHashes> {
     return this.peer.join?.owedAfter(this.link.earlierJoinId);
   }
 
+  /** The peer has each write from before this elapsed time. */
+  get seenAtMs(): number {
+    return this.lag.leastSeen.atMs;
+  }
+
   get starts(): number {
     return this.#starts;
   }
@@ -149,7 +156,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   /** A topic without an arrival was known before this sender. */
   add(topic: Topic<Data, Message>, arrival?: Arrival): void {
     const isOld = arrival?.isOld ?? true;
-    const seenAtMs = arrival?.isOld === false ? arrival.seenAtMs(this.name) : this.waitsSinceMs;
+    const seenAtMs = arrival?.isOld === false ? arrival.seenAtMs(this.name) : (this.peer.seenAtMs ?? this.waitsSinceMs);
     const pair = new Pair(topic, this, isOld, seenAtMs);
     topic.pairs = topic.pairs.concat(pair);
     this.pairs.add(pair);

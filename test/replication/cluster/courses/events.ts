@@ -52,8 +52,8 @@ export class Events {
     );
     const segmentId = segment?.segmentId ?? 0;
     const position = site.store.produce(name, messages.join(','), segmentId);
-    const duties = new Map(memberships.map(({ peer, dutyOfNewWrite }) => [peer, dutyOfNewWrite]));
     const place = { origin: site, topic, segmentId, position, life: site.store.life };
+    const duties = new Map(memberships.map((one) => [one.peer, one.dutyOfNewWrite(place)]));
     const write: Written = { ...place, messages, number, atMs: time.nowMs, duties, skippedFor: new Set() };
     site.writes.push(write);
     judge.takeWrite(write);

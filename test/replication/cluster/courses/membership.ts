@@ -2,7 +2,9 @@
 import type { ClusterReplication, Peer } from '../../../../src/replication/index.js';
 import type { Time } from '../../send-queue/loop/stage.js';
 import type { Route } from './route.js';
-import type { Duty, Site, Written } from './site.js';
+import { type Duty, isUpTo, type Site, type Written } from './site.js';
+
+type Place = Pick<Written, 'topic' | 'segmentId' | 'position'>;
 
 /** A process stores a join again that a failover has undone. It has this long, once its store works. */
 const REPAIR_MS = 30_000;
@@ -69,8 +71,8 @@ export class Membership {
     return isGiven ? { send: this.route.send, startAt: this.#startAt } : undefined;
   }
 
-  get dutyOfNewWrite(): Duty {
-    if (this.state === 'in') return 'required';
+  dutyOfNewWrite(place: Place): Duty {
+    if (this.state === 'in') return this.#canLieBeforeStart(place) ? 'optional' : 'required';
     return this.state === 'out' && !this.#isRemovalInDoubt ? 'excluded' : 'optional';
   }
 
@@ -149,6 +151,16 @@ export class Membership {
     this.state = 'joining';
     this.hasNewStart ||= this.#startAt === 'latest';
     this.#change('required', 'optional', ({ atMs }) => this.#startAt === 'earliest' || atMs >= undone.firstAtMs);
+  }
+
+  /** A starting point is a position. Until it is stored again, a clock that has gone back can put a new write before it. */
+  #canLieBeforeStart({ topic, segmentId, position }: Place): boolean {
+    const { source, joinedAtMs = 0 } = this;
+    if (this.#startAt !== 'latest' || this.#undone === undefined || this.time.nowMs > this.#storedAtMs) return false;
+    return source.undoneBatches.some((lost) => {
+      const isInSegment = lost.topic.name === topic.name && lost.segmentId === segmentId;
+      return isInSegment && lost.atMs <= joinedAtMs && isUpTo(position, lost.position);
+    });
   }
 
   /** From then on, the store has the join. */

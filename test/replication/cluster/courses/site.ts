@@ -67,6 +67,8 @@ export class Site {
   readonly writes: Written[] = [];
   readonly arrivals: Arrival[] = [];
   readonly undoneArrivals: Arrival[] = [];
+  /** The writes and the copies that failovers have removed. */
+  readonly undoneBatches: Pick<Written, 'topic' | 'segmentId' | 'position' | 'atMs'>[] = [];
   /** The messages of `arrivals`. */
   readonly arrived = new Map<string, Arrival>();
   /** The last failover that has removed each message. */
@@ -202,9 +204,14 @@ export class Site {
     this.store.restore(replica.snapshot);
     if (this.store.life !== undefined) this.beginLife();
     for (const write of deleted) if (this.keeps(write)) write.returnedAtMs = nowMs;
-    for (const write of this.writes.splice(replica.writes)) write.isUndone = true;
+    for (const write of this.writes.splice(replica.writes)) {
+      write.isUndone = true;
+      this.undoneBatches.push(write);
+    }
     for (const arrival of this.arrivals.splice(replica.arrivals)) {
+      const { topic, segment, batch, atMs } = arrival;
       this.undoneArrivals.push(arrival);
+      this.undoneBatches.push({ topic, segmentId: segment?.segmentId ?? 0, position: batch.position, atMs });
       for (const message of arrival.batch.data.split(',')) {
         this.arrived.delete(message);
         this.#undoneAtMs.set(message, nowMs);
