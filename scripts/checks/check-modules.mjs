@@ -16,8 +16,8 @@ const LIMITS = {
   're-batcher': 42,
   'dedup-keys': 16,
   'merge-rule': 11,
-  'send-queue': 120,
-  replication: 293,
+  'send-queue': 130,
+  replication: 335,
   forwarding: 67,
 };
 /** A program that imports only `SendQueue` must not get the loop of the same entry point. */

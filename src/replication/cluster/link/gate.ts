@@ -110,14 +110,17 @@ export class Gate<Data> {
   }
 
   async #ask(): Promise<Outcome<Alive>> {
+    const { joinId, greeting } = this.options;
+    const job = { kind: 'probe', join: joinId, isFirst: greeting?.isDue || undefined } as const;
     const outcome = await Promise.race([
-      carry(this.options, [{ job: { kind: 'probe', join: this.options.joinId }, batches: [] }]),
+      carry(this.options, [{ job, batches: [] }]),
       this.options.clock.sleep(PROBE_TIMEOUT_MS),
     ]);
     if (outcome === undefined) return { cause: new Error(`send has not answered for ${PROBE_TIMEOUT_MS / 1000} s`) };
     if ('cause' in outcome) return outcome;
     const answer = outcome.value[0] as Alive | Failed;
     if (answer.type === 'failed') return { cause: new Error(`the peer has failed: ${answer.reason}`) };
+    if (greeting !== undefined) greeting.isDue = false;
     return { value: answer };
   }
 

@@ -95,6 +95,7 @@ export class GivenPeer<Data> {
       maxBytesPerSecond: peer.maxBytesPerSecond,
       waitsSinceMs: this.#waitsSinceMs,
       seenAtMs: this.#seenAtMs,
+      greeting: this.joining.greeting,
       join: latestJoin && { id: latestJoin.id, owedAfter: (earlierId) => owedAfter(latestJoin, earlierId) },
       confirmStart: async (topic, hasProgress) => {
         if (!this.joining.guardsStart(topic)) return;

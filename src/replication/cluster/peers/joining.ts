@@ -11,6 +11,8 @@ const PATIENCE_MS = { forStarts: 5_000, forHistory: 1_000 };
 const MAX_OPEN_TOPICS = 100;
 
 export class Joining<Data> {
+  /** It is due from a new join until the peer has answered a probe. */
+  readonly greeting = { isDue: false };
   readonly #rounds: TopicRounds<Data>;
   #join: Join | undefined;
   #starts: StartingPoints<Data> | DeletedHistory<Data> | undefined;
@@ -151,6 +153,7 @@ export class Joining<Data> {
     const isCancelled = (): boolean => this.#isCancelled || context.clock.isOver;
     const isLatest = join.startAt === 'latest';
     this.#isNew = join.openTopics === undefined;
+    this.greeting.isDue = this.#isNew;
     const starts = new StartingPoints(context, name, join, isCancelled);
     const history = isLatest || join.isRejoin ? undefined : new DeletedHistory(context, name, isCancelled);
     const needsAll = isLatest || join.openTopics === undefined;

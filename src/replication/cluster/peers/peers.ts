@@ -6,9 +6,10 @@ import { checkPeer } from '../settings.js';
 import type { PeersContext, Senders } from './context.js';
 import { GivenPeer } from './given-peer.js';
 import {
-  isNewSender,
+  isRemoved,
   MAX_SENDERS,
   memberOf,
+  needsRecord,
   type OtherSender,
   withMember,
   withoutPeer,
@@ -44,8 +45,8 @@ export class Peers<Data> {
   readonly #record: StateRecord<Data>;
   readonly #given = new Map<string, GivenPeer<Data>>();
   readonly #lastLossAtMs = new Map<string, number>();
-  /** The senders that have been heard, and are not stored yet. */
-  readonly #newSenders = new Set<string>();
+  /** The senders that are not stored yet. The value is true if the sender has just made this cluster its peer. */
+  readonly #newSenders = new Map<string, boolean>();
 
   /** `onChange` is called when the results of `names` or `mayDelete` may have changed. */
   constructor(
@@ -94,21 +95,23 @@ export class Peers<Data> {
   otherSenders(): OtherSender[] {
     const { state } = this.#record;
     if (state === undefined) return [];
-    const unstored = [...this.#newSenders].filter((name) => isNewSender(state, name));
-    const all = [...state.otherSenders, ...unstored.map((name) => ({ name, sinceMs: undefined }))];
+    const unstored = [...this.#newSenders].filter(([name, isFirst]) => needsRecord(state, name, isFirst));
+    const all = [...state.otherSenders, ...unstored.map(([name]) => ({ name, sinceMs: undefined }))];
     return all.filter(({ name }) => !this.#given.has(name));
   }
 
-  /** A request of this cluster has arrived. */
-  takeSender(name: string): void {
+  /** A request of this cluster has arrived. With `isFirst`, an earlier removal of that cluster no longer counts. */
+  takeSender(name: string, isFirst: boolean): void {
     const { clock, settings } = this.context;
     const { state } = this.#record;
-    if (this.#given.has(name) || (state !== undefined && !isNewSender(state, name))) return;
+    if (this.#given.has(name) || (state !== undefined && !needsRecord(state, name, isFirst))) return;
     if (this.#newSenders.has(name) || this.#newSenders.size >= MAX_SENDERS) return;
-    this.#newSenders.add(name);
+    this.#newSenders.set(name, isFirst);
     clock.start(async () => {
       const nowMs = settings.now();
-      await this.#record.update((stored) => withSender(stored, name, nowMs));
+      await this.#record.update((stored) =>
+        needsRecord(stored, name, isFirst) ? withSender(stored, name, nowMs) : stored,
+      );
       this.#newSenders.delete(name);
     });
   }
@@ -156,7 +159,8 @@ export class Peers<Data> {
       const { failure: joinFailure, openTopics = [] } = given?.joining ?? {};
       return { name, isGiven: given !== undefined, joinFailure, openTopics, skippedBatches, losses, sinceLossMs };
     });
-    return { isLoaded: state !== undefined, failure, peers, removedPeers: [...(state?.formerPeers ?? [])] };
+    const removedPeers = state?.formerPeers.filter((name) => isRemoved(state, name)) ?? [];
+    return { isLoaded: state !== undefined, failure, peers, removedPeers };
   }
 
   #knownNames(): string[] {

@@ -1,11 +1,11 @@
 /**
- * Tells the replication about a sender whose requests reach only a process with `createReceiver`. That process adds a note to the record
+ * Reports to the replication each sender whose requests reach only a process with `createReceiver`. That process adds a note to the record
  * of the cluster, and the replication takes the note at its next read. The store has no lock for the record, so a note can overwrite a write
  * of the replication. A note keeps the revision, so the replication notices that, and repeats its write.
  */
 import type { ReceiverOptions } from '../options.js';
 import type { ClusterStore } from '../store.js';
-import { isNewSender, MAX_SENDERS, parseState, withNotes } from './state.js';
+import { MAX_SENDERS, needsRecord, parseState, withNotes } from './state.js';
 
 /** A write can remove a note, so the record is read again until the replication has taken the note. */
 const RETRY_MS = 5_000;
@@ -16,6 +16,8 @@ interface Check {
   readonly atMs: number;
   /** The time until the next check. */
   pauseMs: number;
+  /** True from the first request after a join until the record has the sender. */
+  isFirst: boolean;
 }
 
 export class SenderNotes {
@@ -27,11 +29,11 @@ export class SenderNotes {
   ) {}
 
   /** Returns at once, because the record must not delay the copies. */
-  take(sender: string): void {
+  take(sender: string, isFirst: boolean): void {
     const last = this.#checks.get(sender);
-    if (last !== undefined && this.#ageOf(last) < last.pauseMs) return;
+    if (!isFirst && last !== undefined && this.#ageOf(last) < last.pauseMs) return;
     if (last === undefined && this.#checks.size >= MAX_SENDERS) this.#checks.clear();
-    const check = { atMs: this.options.now(), pauseMs: RETRY_MS };
+    const check = { atMs: this.options.now(), pauseMs: RETRY_MS, isFirst: isFirst || last?.isFirst === true };
     this.#checks.set(sender, check);
     // A later request retries a failure. The replication reports a record that cannot be used.
     this.#note(sender, check).catch(() => undefined);
@@ -42,8 +44,10 @@ export class SenderNotes {
     const state = parseState(text, this.options.cluster);
     // Without a record, no replication has run on this store.
     if (typeof text !== 'string' || state === undefined) return;
-    if (!isNewSender(state, sender)) check.pauseMs = RECHECK_MS;
-    else if (!state.notes.includes(sender) && state.notes.length < MAX_SENDERS && this.#ageOf(check) < RETRY_MS) {
+    if (!needsRecord(state, sender, check.isFirst)) {
+      check.pauseMs = RECHECK_MS;
+      check.isFirst = false;
+    } else if (!state.notes.includes(sender) && state.notes.length < MAX_SENDERS && this.#ageOf(check) < RETRY_MS) {
       await this.store.saveState(withNotes(text, [...state.notes, sender]));
     }
   }

@@ -29,7 +29,7 @@ export interface Member {
   readonly losses: number;
 }
 
-/** A cluster that sends to this cluster, and is neither a peer nor a former peer. */
+/** A cluster that sends to this cluster, and is no peer. A former peer counts only if it has joined again since its removal. */
 export interface OtherSender {
   readonly name: string;
   /** The time of `now` at which the replication has learned of this sender. It is undefined until the sender is stored. */
@@ -82,16 +82,26 @@ export function withPeer(state: ClusterState, name: string, startAt: Join['start
 
 /** A second removal changes nothing. Throws for a name that was never a peer or a sender. */
 export function withoutPeer(state: ClusterState, name: string): ClusterState {
-  if (state.formerPeers.includes(name)) return state;
+  if (state.formerPeers.includes(name)) return isOtherSender(state, name) ? withoutSender(state, name) : state;
   const member = isOtherSender(state, name) ? undefined : knownMember(state, name);
   const peers = state.peers.filter((one) => one !== member);
   return { ...withoutSender(state, name), peers, formerPeers: [...state.formerPeers, name] };
 }
 
-/** True if the record does not have this name, and has room for it. */
-export function isNewSender(state: ClusterState, name: string): boolean {
-  const isKnown = memberOf(state, name) !== undefined || state.formerPeers.includes(name) || isOtherSender(state, name);
+/** True if the sender is no peer, is not stored yet, and fits into the record. */
+function isNewSender(state: ClusterState, name: string): boolean {
+  const isKnown = memberOf(state, name) !== undefined || isOtherSender(state, name);
   return !isKnown && state.otherSenders.length < MAX_SENDERS;
+}
+
+/** True if the name was removed, and its cluster has not returned. */
+export function isRemoved(state: ClusterState, name: string): boolean {
+  return state.formerPeers.includes(name) && !isOtherSender(state, name);
+}
+
+/** `isFirst` says that the sender has just made this cluster its peer. A former peer has then returned. */
+export function needsRecord(state: ClusterState, name: string, isFirst: boolean): boolean {
+  return isNewSender(state, name) && (isFirst || !isRemoved(state, name));
 }
 
 export function withSender(state: ClusterState, name: string, sinceMs: number): ClusterState {

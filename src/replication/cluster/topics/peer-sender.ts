@@ -34,6 +34,8 @@ export interface GuardedPeer<Data> extends Peer<Data> {
   readonly join?:
     | { readonly id: string; owedAfter(earlierId: string | undefined): SourcePosition | undefined }
     | undefined;
+  /** It is due after a new join. The peer may have removed this cluster earlier, and must then learn of its return. */
+  readonly greeting?: { isDue: boolean };
   /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
   readonly confirmStart?: (topic: string, hasProgress: boolean) => Promise<void>;
 }
@@ -78,6 +80,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
       maxRequestBytes: settings.maxRequestBytes,
       maxBytesPerSecond: peer.maxBytesPerSecond,
       joinId: peer.join?.id,
+      greeting: peer.greeting,
       clock,
       now: settings.now,
       onState: () => this.#followLink(),
