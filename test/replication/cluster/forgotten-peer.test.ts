@@ -257,6 +257,28 @@ describe('a standby that only receives', () => {
     expect(west.store.data('orders')).toEqual(['own']);
   });
 
+  it('reads its copies only once, although it restarts in new lives', async () => {
+    const { west, north, pass, startWest, startNorth, trimWest } = northForgotten({ store: { hasLives: true } });
+    north.create('orders');
+    for (let i = 0; i < 10_000; i++) north.produce('orders', `${i}`);
+    startWest({ receivesOnlyFrom: ['north'] });
+    startNorth();
+    await pass(10 * SECOND);
+    const readsAfterStart = async () => {
+      let reads = 0;
+      west.store.beginLife();
+      west.store.before = (call) => {
+        if (call === 'read') reads++;
+      };
+      startWest();
+      await pass(SECOND);
+      return reads;
+    };
+    expect((await readsAfterStart()) - (await readsAfterStart())).toBe(40);
+    trimWest();
+    expect(west.store.data('orders')).toEqual([]);
+  });
+
   it('makes about ten more calls in a second for 200 quiet topics than with a declared sender', async () => {
     async function callsPerSecond(options: Options): Promise<number> {
       const { west, pass, startWest } = northForgotten();

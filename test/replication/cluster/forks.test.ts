@@ -79,7 +79,7 @@ describe('a store with lives whose positions return', () => {
     east.start();
 
     await expectWhole(stage, await stage.writeMany(20, 1_000));
-    expect(east.codes()).toEqual([]);
+    expect(east.codes()).toEqual(['sourceRestored']);
   });
 
   it.each([
@@ -286,6 +286,55 @@ describe('the lives of one segment', () => {
     expect(east.codes()).toEqual([]);
     expect(pastOf(stage).length).toBeLessThanOrEqual(3);
     expect(windowsOf(stage).length).toBeLessThanOrEqual(36);
+  });
+
+  it.each([false, true])(
+    'repeat nothing of a backup that is 40 deleted lives old (re-batched: %s)',
+    async (isRebatched) => {
+      const stage = await newForkStage({ ...LIVES, isRebatched });
+      const { east } = stage;
+      east.start({ maxReplicaLagMs: 0 });
+      const batches = await live(stage, 3);
+      const backup = east.store.snapshot();
+      batches.push(...(await live(stage, 40, stage.retain)));
+      east.stop();
+      east.store.restore(backup);
+      east.start();
+      batches.push(...(await live(stage, 2)));
+
+      await expectWhole(stage, batches);
+      expect(new Set(east.codes())).toEqual(new Set(['sourceRestored']));
+    },
+  );
+
+  it('heal a peer whose backup has the trace of older lives', async () => {
+    const stage = await newForkStage(LIVES);
+    stage.east.start({ maxReplicaLagMs: 0 });
+    const batches = await live(stage, 40, stage.retain);
+    const backup = stage.west.store.snapshot();
+    batches.push(...(await live(stage, 3)));
+    stage.west.store.restore(backup);
+
+    await expectWhole(stage, batches);
+    expect(new Set(stage.east.codes())).toEqual(new Set(['restored']));
+  });
+
+  it('draw a report if a restore has removed the last life whole', async () => {
+    const stage = await newForkStage(LIVES);
+    const { east } = stage;
+    const batches = await live(stage, 2);
+    east.stop();
+    const backup = east.store.snapshot();
+    east.start();
+    batches.push(...(await live(stage, 1)));
+    east.stop();
+    east.store.restore(backup);
+    east.start();
+    batches.push(...(await live(stage, 2)));
+
+    expect(east.codes()).toEqual(['sourceRestored']);
+    expect(east.replication.status().health).toBe('unhealthy');
+    await expectWhole(stage, batches);
   });
 
   it('leave a bounded progress if no batch is deleted, and still heal a peer that has lost most of them', async () => {

@@ -14,20 +14,20 @@ const REST_MS = 2_000;
 /** The looks in turn make about one call of the store in this time. */
 const CALL_EVERY_MS = TICK_MS;
 
-interface Entry {
+interface Entry<Data> {
   readonly name: string;
-  readonly search: TopicSearch;
+  readonly search: TopicSearch<Data>;
   /** It is infinite during a look. */
   restsUntilMs: number;
 }
 
 export class OwnMessages<Data> {
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, Entry<Data>>();
   readonly #inTurn: Rotation<string>;
-  readonly #wanted = new Set<Entry>();
-  readonly #withOwnMessage = new Set<Entry>();
+  readonly #wanted = new Set<Entry<Data>>();
+  readonly #withOwnMessage = new Set<Entry<Data>>();
   /** The topics that the first search of all topics still has to read. It is undefined after that search. */
-  #unread: Set<Entry> | undefined = new Set();
+  #unread: Set<Entry<Data>> | undefined = new Set();
   #looks = 0;
   #nextTurnMs = 0;
   #isClosed = false;
@@ -54,7 +54,7 @@ export class OwnMessages<Data> {
 
   add(name: string): void {
     if (!this.#entries.has(name)) {
-      const entry = { name, search: new TopicSearch(), restsUntilMs: 0 };
+      const entry = { name, search: new TopicSearch(this.store, name), restsUntilMs: 0 };
       this.#entries.set(name, entry);
       this.#unread?.add(entry);
     }
@@ -91,15 +91,15 @@ export class OwnMessages<Data> {
     this.#isClosed = true;
   }
 
-  async #look(entry: Entry): Promise<void> {
-    const { clock, store } = this;
+  async #look(entry: Entry<Data>): Promise<void> {
+    const { clock } = this;
     const { name, search } = entry;
     const isCancelled = () => this.#isClosed || clock.isOver || this.#entries.get(name) !== entry;
     this.#wanted.delete(entry);
     entry.restsUntilMs = Number.POSITIVE_INFINITY;
     this.#looks++;
     const what = 'the search for own messages';
-    const outcome = await clock.call(what, () => search.look(store.topic(name), isCancelled), { topic: name });
+    const outcome = await clock.call(what, () => search.look(isCancelled), { topic: name });
     this.#looks--;
     entry.restsUntilMs = clock.nowMs + REST_MS;
     if (isCancelled()) return;

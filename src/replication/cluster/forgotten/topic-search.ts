@@ -1,22 +1,37 @@
-/** Searches each segment of one topic for the first message of a local producer. It reads each copy once. */
-import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
-import { refuseArgument } from '../../../modules/errors.js';
-import { layoutOf, readFacts } from '../records.js';
-import type { ReadLimit, TopicFacts, TopicId, TopicReads } from '../store.js';
+/** Searches each segment of one topic for the first message of a local producer. It stores how far it has come, so it reads each copy once. */
+import {
+  formatSourcePosition,
+  isAfter,
+  parseSourcePosition,
+  type SourcePosition,
+} from '../../../modules/entry/index.js';
+import { checkVersion, refuseArgument } from '../../../modules/errors.js';
+import { inTransaction, layoutOf, readFacts, readRecord, segmentPrefix } from '../records.js';
+import type { ClusterStore, ReadLimit, TopicFacts, TopicId, TopicReads } from '../store.js';
 import { readNext } from '../topics/looks.js';
 
+const VERSION = 1;
 const LIMIT: ReadLimit = { maxBatches: 256, maxBytes: 2 ** 20 };
+/** After its first look, the search stores its position once for so many reads. The next process repeats the others. */
+const READS_PER_SAVE = 16;
 
 export interface SegmentSearch {
   /** All batches up to this position are copies. */
   copiesUpTo: SourcePosition | undefined;
   /** `onlyCopies` is final: the segment is sealed, and has been read to its end. */
   result: 'open' | 'ownMessage' | 'onlyCopies';
+  /** The reads with copies that the stored position lacks. */
+  unsavedReads: number;
 }
 
-export class TopicSearch {
+export class TopicSearch<Data> {
   #facts: TopicFacts | undefined;
   #segments = new Map<number, SegmentSearch>();
+
+  constructor(
+    private readonly store: ClusterStore<Data>,
+    private readonly name: string,
+  ) {}
 
   get hasOwnMessage(): boolean {
     return this.#segments.values().some(({ result }) => result === 'ownMessage');
@@ -32,27 +47,53 @@ export class TopicSearch {
   }
 
   /** Goes on where the last look has ended. Only one look may run at a time. */
-  async look<Data>(topic: TopicReads<Data>, isCancelled: () => boolean): Promise<void> {
+  async look(isCancelled: () => boolean): Promise<void> {
+    const topic = this.store.topic(this.name);
     const facts = await readFacts(topic);
-    // In another life, a position that has been passed can belong to another batch.
-    const isSameLog = facts.generation === this.#facts?.generation && facts.life === this.#facts.life;
-    const known = isSameLog ? this.#segments : undefined;
-    const searches = Array.from(facts.exists ? layoutOf(facts).segments.values() : [], (segment) => {
-      const search: SegmentSearch = known?.get(segment.segmentId) ?? { copiesUpTo: undefined, result: 'open' };
-      return { segment, search };
-    });
+    const { segments } = layoutOf(facts);
+    if (!facts.exists || !isSameLog(facts, this.#facts)) this.#segments = new Map();
+    for (const segmentId of this.#segments.keys()) if (!segments.has(segmentId)) this.#segments.delete(segmentId);
     this.#facts = facts;
-    this.#segments = new Map(searches.map(({ segment, search }) => [segment.segmentId, search]));
 
-    for (const { segment, search } of searches) {
+    for (const { segmentId, state } of facts.exists ? segments.values() : []) {
+      const known = this.#segments.get(segmentId);
+      const search = known ?? (await loadSearch(topic, segmentId));
+      this.#segments.set(segmentId, search);
       while (search.result === 'open' && !isCancelled()) {
-        const hasRead = await readOn(topic, segment.segmentId, search);
-        if (hasRead) continue;
-        if (segment.state === 'sealed') search.result = 'onlyCopies';
+        if (await readOn(topic, segmentId, search)) continue;
+        if (state === 'sealed') search.result = 'onlyCopies';
         break;
       }
+      const isDue = search.unsavedReads >= (known === undefined || search.result !== 'open' ? 1 : READS_PER_SAVE);
+      if (isDue && !isCancelled()) await this.#save(facts, segmentId, search);
     }
   }
+
+  async #save(facts: TopicFacts, segmentId: number, search: SegmentSearch): Promise<void> {
+    const upTo = search.copiesUpTo && formatSourcePosition(search.copiesUpTo);
+    await inTransaction(this.store, this.name, async (topic) => {
+      const locked = await readFacts(topic);
+      if (!locked.exists || !isSameLog(locked, facts) || !layoutOf(locked).segments.has(segmentId)) return;
+      await topic.put(keyOf(segmentId), JSON.stringify({ version: VERSION, upTo }));
+    });
+    search.unsavedReads = 0;
+  }
+}
+
+/** In another life, a position that has been passed can belong to another batch. The stored position goes back with the log. */
+function isSameLog(facts: TopicFacts, other: TopicFacts | undefined): boolean {
+  return facts.generation === other?.generation && facts.life === other.life;
+}
+
+function keyOf(segmentId: number): string {
+  return `${segmentPrefix(segmentId)}copies`;
+}
+
+async function loadSearch<Data>(topic: TopicReads<Data>, segmentId: number): Promise<SegmentSearch> {
+  const record: { version?: unknown; upTo?: string } | undefined = await readRecord(topic, keyOf(segmentId));
+  checkVersion(`the record ${keyOf(segmentId)}`, record?.version, VERSION);
+  const copiesUpTo = record?.upTo === undefined ? undefined : parseSourcePosition(record.upTo);
+  return { copiesUpTo, result: 'open', unsavedReads: 0 };
 }
 
 /** Returns false at the end of the segment. */
@@ -68,5 +109,6 @@ async function readOn<Data>(topic: TopicReads<Data>, segmentId: number, search: 
     }
     search.copiesUpTo = position;
   }
+  if (batches[0]?.isCopy) search.unsavedReads++;
   return batches.length > 0;
 }

@@ -1,4 +1,5 @@
 /** The copies of one call of `store`, on their way through a link. */
+
 import type { CopyAnswer } from '../../send-queue/index.js';
 import {
   COPY_BYTES,
@@ -10,6 +11,7 @@ import {
   textOf,
 } from '../../send-queue/internal.js';
 import type { TopicId } from '../store.js';
+import type { LifeCopy } from '../wire/index.js';
 import {
   type Answer,
   type Failed,
@@ -35,6 +37,8 @@ export interface StoreEvents {
   onSent(): void;
   /** The peer has answered `duplicate`, because it has this copy. */
   onDuplicate(lastCopy: string): void;
+  /** The peer has stored the first copy of a life, and had this copy of another life. */
+  onEarlierLife(copy: LifeCopy): void;
   onDone(result: Copied | Refusal | Failed): void;
 }
 
@@ -105,8 +109,9 @@ export class StoreWork<Data> implements Work<Data> {
     return { work: this, count, bytes, batchBytes: bytes - count * COPY_BYTES };
   }
 
-  #takeStored({ answers, rejected, lastCopy }: Stored, slice: Slice<Data>): void {
+  #takeStored({ answers, rejected, lastCopy, earlierLife }: Stored, slice: Slice<Data>): void {
     if (lastCopy !== undefined) this.events.onDuplicate(lastCopy);
+    if (earlierLife !== undefined) this.events.onEarlierLife(earlierLife);
     const sent = firstOfRuns(this.#runs, slice.count);
     const start = this.#answers.length;
     // An earlier request without a response has probably stored a duplicate. The loop would take it for the copy of a second sender.

@@ -1,4 +1,5 @@
 /** Answers a `describe`, and creates a missing topic if both clusters allow that. */
+
 import { checkObject } from '../../../modules/errors.js';
 import { hasShape } from '../../../modules/layout/index.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
@@ -17,10 +18,18 @@ import {
 } from '../wire/index.js';
 import { refusalOf } from './generations.js';
 import { canBeMerged, claimName } from './merged-names.js';
+import { windowFromTrace } from './old-lives.js';
 
 export interface Description {
   readonly answer: Described | Refusal;
   readonly isCreated?: boolean;
+}
+
+interface Existing {
+  readonly answer: Described;
+  readonly lacksWindow: boolean;
+  /** The windows of old lives that the answer shows, and that must be stored again. */
+  readonly revived: ReadonlyMap<string, DedupSnapshot>;
 }
 
 /** The usual answer needs no transaction, so that checks take no locks. */
@@ -38,7 +47,8 @@ export async function describeTopic<Data>(
   const facts = await readFacts(topic);
   const refusal = refusalOf(facts, job.generation);
   if (refusal === undefined) {
-    const { answer, lacksWindow } = await describeExisting(topic, facts, job, options, countWork);
+    const { answer, lacksWindow, revived } = await describeExisting(topic, facts, job, options, countWork);
+    if (revived.size > 0) return underLock();
     // A deletion or a pruning between the reads removes windows, which would look like a restore.
     if (!lacksWindow || isUnchanged(facts, await readFacts(topic))) return { answer };
   } else if (refusal.type !== 'missing' || job.create === undefined) {
@@ -67,7 +77,8 @@ async function describeOrCreate<Data>(
     facts = await createInGeneration(topic, job.generation, layoutFor(job.create, options.now()));
   }
   if (canBeMerged(job.topic)) await claimName(topic, { name: job.topic, generation: job.generation });
-  const { answer } = await describeExisting(topic, facts, job, options, countWork);
+  const { answer, revived } = await describeExisting(topic, facts, job, options, countWork);
+  for (const [key, window] of revived) await topic.put(key, JSON.stringify(window));
   return { answer, isCreated: refusal !== undefined };
 }
 
@@ -77,17 +88,25 @@ async function describeExisting<Data>(
   job: DescribeJob,
   { cluster }: ReceiverOptions,
   countWork: CountWork,
-): Promise<{ readonly answer: Described; readonly lacksWindow: boolean }> {
+): Promise<Existing> {
   let lacksWindow = false;
+  let confirmed: ReadonlySet<string> | undefined;
+  const revived = new Map<string, DedupSnapshot>();
   async function readWindow(segmentId: number, producer: string): Promise<DedupSnapshot | undefined> {
-    const window = await readRecord(topic, windowKey(segmentId, producer));
-    lacksWindow ||= window === undefined;
-    return window as DedupSnapshot | undefined;
+    const key = windowKey(segmentId, producer);
+    const stored = (await readRecord(topic, key)) as DedupSnapshot | undefined;
+    if (stored !== undefined) return stored;
+    lacksWindow = true;
+    // The sources have been checked by now.
+    confirmed ??= new Set(job.request.sources.flatMap((source) => (source.wasConfirmed ? source.producer : [])));
+    const window = confirmed.has(producer) ? await windowFromTrace(topic, segmentId, producer) : undefined;
+    if (window !== undefined) revived.set(key, window);
+    return window;
   }
   const layout = layoutOf(facts);
   const request = { cluster, sources: job.request.sources };
   const segments = await describeLayout(request, cluster, layout, readWindow, job.isBrief === true, countWork);
   const canConverge = facts.layout !== undefined && hasShape(facts.layout);
   const isBrief = segments.length < layout.active.length;
-  return { answer: { type: 'described', segments, canConverge, ...(isBrief && { isBrief }) }, lacksWindow };
+  return { answer: { type: 'described', segments, canConverge, ...(isBrief && { isBrief }) }, lacksWindow, revived };
 }

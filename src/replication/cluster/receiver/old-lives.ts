@@ -1,14 +1,23 @@
-/** Removes the windows of old lives, because each life of a sender would otherwise leave one record in each segment for ever. */
+/**
+ * Removes the windows of old lives, because each life of a sender would otherwise leave one record in each segment for ever. The last
+ * removed window stays as the trace of them all, under the key of a life without a name.
+ */
 
 import { comparePositions, isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
 import { keyIn, withoutLife } from '../../send-queue/internal.js';
 import { readKeys, readRecord, windowKey, windowPrefix } from '../records.js';
-import type { TopicWrites } from '../store.js';
+import type { TopicReads, TopicWrites } from '../store.js';
 import { lastCopyIn } from './last-copy.js';
 
-/** A backup of the sender can still have the batches of these lives. Without their windows, its restore would store them twice. */
+/** A backup of the sender can have batches of these lives that its progress does not show as copied. Only their own windows recognise those. */
 const KEPT_LIVES = 32;
+
+interface LifeWindow {
+  readonly producer: string;
+  readonly window: DedupSnapshot;
+  readonly last: SourcePosition;
+}
 
 /** Call it at the first copy of a life. `deletedUpTo` is the last batch that the sender has deleted in that source segment. */
 export async function removeOldLives<Data>(
@@ -17,14 +26,40 @@ export async function removeOldLives<Data>(
   producer: string,
   deletedUpTo: SourcePosition,
 ): Promise<void> {
-  const keys = await readKeys(topic, windowKey(segmentId, keyIn(withoutLife(producer), '')));
+  const trace = traceOf(producer);
+  const keys = await readKeys(topic, windowKey(segmentId, trace));
   if (keys.length <= KEPT_LIVES) return;
-  const deleted: { readonly key: string; readonly last: SourcePosition }[] = [];
+  const lives: LifeWindow[] = [];
   for (const key of keys) {
+    const producer = key.slice(windowPrefix(segmentId).length);
     const window = (await readRecord(topic, key)) as DedupSnapshot | undefined;
-    const last = lastCopyIn(window, key.slice(windowPrefix(segmentId).length));
-    if (last !== undefined && !isAfter(last, deletedUpTo)) deleted.push({ key, last });
+    const last = lastCopyIn(window, producer);
+    if (window !== undefined && last !== undefined) lives.push({ producer, window, last });
   }
-  deleted.sort((a, b) => comparePositions(b.last, a.last));
-  for (const { key } of deleted.slice(KEPT_LIVES)) await topic.remove(key);
+  lives.sort((a, b) => comparePositions(b.last, a.last));
+  const old = lives.filter((life) => life.producer !== trace && !isAfter(life.last, deletedUpTo)).slice(KEPT_LIVES);
+  for (const life of old) await topic.remove(windowKey(segmentId, life.producer));
+  const [newest] = old;
+  if (newest === undefined || isAfter(lives.find((life) => life.producer === trace)?.last, newest.last)) return;
+  await topic.put(windowKey(segmentId, trace), JSON.stringify(renamed(newest.window, newest.producer, trace)));
+}
+
+/** Makes a window from the trace, for a life that has no window although its sender knows of confirmed copies. */
+export async function windowFromTrace<Data>(
+  topic: TopicReads<Data>,
+  segmentId: number,
+  producer: string,
+): Promise<DedupSnapshot | undefined> {
+  const trace = traceOf(producer);
+  const window = (await readRecord(topic, windowKey(segmentId, trace))) as DedupSnapshot | undefined;
+  return window && renamed(window, trace, producer);
+}
+
+function traceOf(producer: string): string {
+  return keyIn(withoutLife(producer), '');
+}
+
+/** Each member of a window names the producer key. */
+function renamed(window: DedupSnapshot, from: string, to: string): DedupSnapshot {
+  return JSON.parse(JSON.stringify(window).replaceAll(JSON.stringify(from), () => JSON.stringify(to)));
 }

@@ -3,13 +3,14 @@
 import { later, parseSourcePosition } from '../../../modules/entry/index.js';
 import { refuseArgument } from '../../../modules/errors.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
-import { textOf } from '../../send-queue/internal.js';
+import { lifeIn, textOf } from '../../send-queue/internal.js';
 import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
 import type { ClusterStore, TopicWrites } from '../store.js';
-import { type Refusal, type Stored, type StoreJob, shortened } from '../wire/index.js';
+import { type LifeCopy, type Refusal, type Stored, type StoreJob, shortened } from '../wire/index.js';
 import { admitRuns, checkedRuns, type LoadedRun, type RunsAdmission } from './admit-runs.js';
 import { refusalOf } from './generations.js';
 import { lastCopyIn } from './last-copy.js';
+import { replaceLastLife } from './last-life.js';
 import { checkMarked } from './marked-copies.js';
 import { removeOldLives } from './old-lives.js';
 
@@ -40,11 +41,15 @@ export async function storeCopies<Data>(
     const ofAll = admitRuns(checked, checked.runs.length, layout, windows);
     const rejection = await findRejection(topic, newRunsOf(ofAll));
     const admission = rejection === undefined ? ofAll : admitRuns(checked, rejection.runIndex, layout, windows);
+    let earlierLife: LifeCopy | undefined;
     for (const [segmentId, ofSegment] of batchesBySegment(newRunsOf(admission))) {
       const isFirstCopy = windows.get(windowKey(segmentId, producer)) === undefined;
       const append = () => topic.append(segmentId, ofSegment, origin);
       await (isFirstCopy ? checkMarked(topic, segmentId, now(), append) : append());
-      if (isFirstCopy && deletedUpTo !== undefined) await removeOldLives(topic, segmentId, producer, deletedUpTo);
+      if (!isFirstCopy || lifeIn(producer) === undefined) continue;
+      if (deletedUpTo !== undefined) await removeOldLives(topic, segmentId, producer, deletedUpTo);
+      const position = textOf(lastCopyIn(admission.windows.get(segmentId), producer));
+      if (position !== undefined) earlierLife ??= await replaceLastLife(topic, origin, { producer, position });
     }
     for (const [segmentId, window] of admission.windows) {
       await topic.put(windowKey(segmentId, producer), JSON.stringify(window));
@@ -54,7 +59,7 @@ export async function storeCopies<Data>(
     const keys = new Set(repeated.map(({ segmentId }) => windowKey(segmentId, producer)));
     const lastCopies = Array.from(keys, (key) => lastCopyIn(windows.get(key), producer));
     const lastCopy = textOf(lastCopies.reduce(later, undefined));
-    return { type: 'stored', answers, rejected: rejection?.rejected, lastCopy };
+    return { type: 'stored', answers, rejected: rejection?.rejected, lastCopy, earlierLife };
   });
 }
 

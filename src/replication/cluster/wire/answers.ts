@@ -4,6 +4,7 @@ import { parseSourcePosition } from '../../../modules/entry/index.js';
 import { checkInteger, checkList, checkObject, messageOf, refuseArgument, show } from '../../../modules/errors.js';
 import { type ExchangeResult, readExchangeResults } from '../../convergence/index.js';
 import type { CopyAnswer, DescribedSegment } from '../../send-queue/index.js';
+import { checkProducerKey } from '../../send-queue/internal.js';
 import type { ClusterResponse } from '../options.js';
 import type { TopicId } from '../store.js';
 import type { Job, ListJob, LoadedJob, StoreJob } from './jobs.js';
@@ -20,6 +21,12 @@ export interface Described {
   readonly canConverge: boolean;
 }
 
+/** One copy of a life, by its producer key and its position in the source. */
+export interface LifeCopy {
+  readonly producer: string;
+  readonly position: string;
+}
+
 export interface Stored {
   readonly type: 'stored';
   /** For the first runs of the job. The receiver has not stored the later runs. */
@@ -28,6 +35,8 @@ export interface Stored {
   readonly rejected?: { readonly index: number; readonly reason: string } | undefined;
   /** If the job has had duplicates: the last copy that its windows had before. A later copy would hide it from the next view. */
   readonly lastCopy?: string | undefined;
+  /** If the job has brought the first copy of a life: a copy of the last life before it. */
+  readonly earlierLife?: LifeCopy | undefined;
   /** How long the job has waited for other jobs before its transaction. */
   readonly waitedMs?: number | undefined;
   /** The time of its transaction, unless that was quick. */
@@ -86,7 +95,7 @@ const SUCCESSES = {
 const REFUSALS: readonly unknown[] = ['missing', 'deleted', 'otherGeneration'];
 const COPY_ANSWERS: readonly unknown[] = ['stored', 'duplicate', 'sealed', 'gap', 'partial'];
 const MAX_REASON_LENGTH = 1_000;
-/** A response may be larger by the windows that its request has asked for. */
+/** A response may be larger by the windows that its request has named. */
 const BYTES_PER_SOURCE = 4_096;
 
 export function isRefusal(answer: Answer): answer is Refusal {
@@ -167,11 +176,16 @@ function checkedFailure({ reason, isBusy, isUnwritable }: Failed): Failed {
   return isUnwritable === true ? unwritable(reason) : failed(reason);
 }
 
-function checkStored({ answers, rejected, lastCopy, waitedMs, slowMs }: Stored, { runs }: StoreJob): void {
+function checkStored(stored: Stored, { runs }: StoreJob): void {
+  const { answers, rejected, lastCopy, earlierLife, waitedMs, slowMs } = stored;
   if (!Array.isArray(answers) || answers.length > runs.length || !answers.every((one) => COPY_ANSWERS.includes(one))) {
     refuseArgument('the answers of the peer', answers, `at most ${runs.length} answers to copies`);
   }
   if (lastCopy !== undefined) parseSourcePosition(lastCopy);
+  if (earlierLife !== undefined) {
+    checkProducerKey('the producer of the earlier life', earlierLife?.producer);
+    parseSourcePosition(earlierLife.position);
+  }
   if (waitedMs !== undefined) checkInteger('the wait of the job', waitedMs);
   if (slowMs !== undefined) checkInteger('the time of the transaction', slowMs);
   if (rejected === undefined) return;

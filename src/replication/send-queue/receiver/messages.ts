@@ -7,6 +7,8 @@ export interface DescribedSource {
   /** The producer key of the source segment. */
   readonly producer: string;
   readonly range: HashRange;
+  /** The key is that of a life, and the destination has confirmed copies under it that an earlier response has lacked. @internal */
+  readonly wasConfirmed?: true;
 }
 
 /** Asks for the active segments of the destination. Pass it to `describeSegments`. */
