@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { BlockedBatch } from '../../../src/replication/index.js';
+import { type BlockedBatch, createLayout } from '../../../src/replication/index.js';
 import { type ForkStage, newForkStage, WHOLE } from './fork-stage.js';
 import type { MemoryStoreOptions } from './memory-store.js';
+import { newStage } from './stage.js';
 
 const AHEAD_MS = 1_800_000;
 
@@ -123,6 +124,46 @@ describe('the writes that a peer has dropped', () => {
 
     expect(stage.arrivalOf(dropped).missing).toEqual(dropped);
     expect(stage.waitsIn('rejected')).toEqual(dropped);
+  });
+
+  it('keep the lag of their peer unknown while their topic is paused', async () => {
+    const stage = await afterLostStore();
+    await stage.writeMany(3, 5_000);
+    await stage.settle(stage.east.replication.pause('west', 't'));
+    await stage.pass(5_000);
+    expect(stage.east.peerStatus('west')).toMatchObject({ lagMs: undefined, backlog: undefined });
+  });
+
+  it('are not released before the sender has looked at them', async () => {
+    const stage = await afterLostStore();
+    await stage.pass(120_000);
+    stage.east.store.produce('t', 'dropped');
+    stage.retain();
+    expect(stage.east.store.data('t')).toEqual(['dropped']);
+  });
+
+  it('keep their sealed segment from being pruned until the skip', async () => {
+    const { east, pass, settle } = newStage(['east', 'west']);
+    await pass(AHEAD_MS);
+    east.create('t', createLayout({ buckets: 1, nowMs: 1 }));
+    const replica = east.store.snapshot();
+    east.store.skewMs = AHEAD_MS;
+    east.start();
+    await settle(east.replication.untilCopied(east.produce('t', 'anna=lost')));
+    east.stop();
+    east.store.restore(replica);
+    east.store.skewMs = 0;
+    const replication = east.start();
+    await pass(5_000);
+    east.produce('t', 'anna=dropped');
+    await pass(5_000);
+    await settle(replication.changeLayout('t', { type: 'split', segmentId: 0 }));
+    await pass(180_000);
+    expect(await settle(replication.pruneSegments('t', () => true))).toEqual([]);
+
+    await settle(replication.skip(east.peerStatus('west')?.blocked[0] as BlockedBatch));
+    await pass(180_000);
+    expect(await settle(replication.pruneSegments('t', () => true))).toEqual([0]);
   });
 
   it('keep the lag unknown while the sender goes over to a new life', async () => {

@@ -362,6 +362,7 @@ describe('the lives of one segment', () => {
     await stage.pass(60_000);
 
     await expectWhole(stage, [...deleted, ...batches]);
+    expect(windowsOf(stage).filter((key) => key.startsWith('segment/0/')).length).toBeGreaterThanOrEqual(60);
     expect(new Set(east.codes())).toEqual(new Set(['restored']));
   });
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createLayout, splitSegment } from '../../../src/modules/layout/index.js';
+import { readEnds } from '../../../src/replication/cluster/topics/looks.js';
 import { topicsOn } from './loads.js';
 import type { Call } from './memory-store.js';
 import { fail, hang, MINUTE, SECOND } from './operator-stage.js';
@@ -45,6 +46,19 @@ describe('the lag after a start beside a backlog of unknown age', () => {
     expect(replication.status().health).toBe('unhealthy');
     await pass(2 * MINUTE);
     expect(replication.status().health).toBe('healthy');
+  });
+});
+
+describe('the ends that confirm the writes of a busy topic', () => {
+  it('are unknown in another life than that of the loop, whose cursor can lie beyond them', async () => {
+    const { east, time } = newStage(['east', 'west'], { hasLives: true });
+    east.create('orders');
+    const { topic, life, position } = east.produce('orders', 'a');
+    const ends = () =>
+      readEnds(east.store.topic('orders'), { ...topic, life }, { cursorOf: () => undefined, now: () => time.nowMs });
+    expect(await ends()).toEqual([{ segmentId: 0, upTo: position }]);
+    east.store.beginLife();
+    expect(await ends()).toBeUndefined();
   });
 });
 

@@ -91,3 +91,23 @@ describe('a peer that is removed and joins again at the latest message', () => {
     expect(east.replication.status().health).toBe('healthy');
   });
 });
+
+describe('a cluster that begins again on a new store, with a peer at the latest message', () => {
+  it('draws no report for the messages before its join', async () => {
+    const { east, west, pass, atLatest } = await beforeJoin();
+    for (const message of ['first', 'second']) {
+      east.stop();
+      east.store.restore({ topics: new Map(), state: undefined });
+      east.create('t');
+      east.produce('t', 'excluded');
+      east.start({}, { west: atLatest() });
+      await pass(5_000);
+      east.produce('t', message);
+      await pass(5_000);
+    }
+
+    expect(west.store.data('t')).toEqual(['first', 'second']);
+    expect(east.codes()).not.toContain('trimmed');
+    expect(east.peerStatus('west')?.blocked).toEqual([]);
+  });
+});

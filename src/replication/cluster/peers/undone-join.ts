@@ -14,6 +14,8 @@ export function owedAfter(join: Join, earlierId: string | undefined): SourcePosi
   const own = partsOf(join.id);
   const earlier = partsOf(earlierId ?? '');
   if (own === undefined || earlier === undefined || own.atMs - earlier.atMs < SAME_MOMENT_MS) return undefined;
+  // A store without a record is new, and has promised nothing.
+  if (own.revision === 0) return undefined;
   // A stored join raises the revision, and so does the removal that must follow it.
   const isLost = !join.isRejoin || earlier.revision >= own.revision;
   // Positions begin with the time.

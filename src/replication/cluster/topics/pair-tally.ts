@@ -47,7 +47,8 @@ export class PairTally<Data, Message extends MessageHashes> {
 
   /** True if the peer has dropped batches, whose age and number are unknown. */
   get hasDrops(): boolean {
-    return this.#byState.blocked.values().some(({ drops }) => drops.length > 0);
+    const { blocked, waiting, paused } = this.#byState;
+    return [blocked, waiting, paused].some((pairs) => pairs.values().some(({ drops }) => drops.length > 0));
   }
 
   take(pair: Pair<Data, Message>): void {

@@ -40,11 +40,12 @@ export class Host {
 
   readonly receive: Receive<string> = async (request) => {
     const { replication, hasSecondProcess } = this;
+    const membership = this.memberships.find(({ peer }) => peer.name === request.from);
+    if (request.header.includes('"isFirst":true')) membership?.takeGreeting();
     if (hasSecondProcess && (replication === undefined || this.parts.dice.oneIn(3))) return this.#receiver(request);
     if (replication === undefined) throw new Error(INJECTED);
     const response = await replication.receive(request);
-    if (this.replication === replication)
-      this.memberships.find(({ peer }) => peer.name === request.from)?.takeRequest();
+    if (this.replication === replication) membership?.takeRequest();
     return response;
   };
 

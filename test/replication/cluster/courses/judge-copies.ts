@@ -28,16 +28,19 @@ export function complaintsOfCopies(
   // for a deleted batch that was reported as lost: only a late request can bring it, which its sender cannot call back.
   const hasOrder = (write: Written) => !write.isUndone && (write.origin.keeps(write) || !isReportedAsLost(write));
   const seen = new Set<string>();
-  const lastOfKey = new Map<string, number>();
+  const lastOfKey = new Map<string, Written>();
   for (const arrival of site.arrivals) {
     for (const message of arrival.batch.data.split(',')) {
       const write = writeOf(message);
       const { number, topic, origin } = write;
       const key = `${topic.name} ${topic.generation} ${origin.label} ${message.split('=')[0]}`;
+      const last = lastOfKey.get(key) ?? write;
+      // A late request can bring a write that a second join has excluded. The window of a later life does not drop it.
+      const isOfFormerJoin = write.duties.get(site) === 'optional' && write.life !== last.life;
       if (seen.has(message)) complain('a message is repeated', message, arrival);
-      else if (number >= (lastOfKey.get(key) ?? 0)) {
-        if (!write.isUndone) lastOfKey.set(key, number);
-      } else if (hasOrder(write)) complain('a message is out of order', message, arrival);
+      else if (number >= last.number) {
+        if (!write.isUndone) lastOfKey.set(key, write);
+      } else if (hasOrder(write) && !isOfFormerJoin) complain('a message is out of order', message, arrival);
       seen.add(message);
     }
   }

@@ -18,10 +18,10 @@ export class Drops {
   takeWrite(write: Written): void {
     const { origin, topic, segmentId, position, life } = write;
     if (life !== undefined) return;
-    const lostCopies = origin.undoneArrivals.filter((one) => {
-      return one.topic.name === topic.name && (one.segment?.segmentId ?? 0) === segmentId;
+    const lostCopies = origin.undoneBatches.filter((one) => {
+      return one.isCopy && one.topic.name === topic.name && one.segmentId === segmentId;
     });
-    if (lostCopies.some(({ batch }) => isUpTo(position, batch.position))) this.#takeRisk(write);
+    if (lostCopies.some((copy) => isUpTo(position, copy.position))) this.#takeRisk(write);
     for (const other of this.world.judge.written) {
       if (!areRivals(write, other)) continue;
       if (isSameEntry(position, other.position)) this.#doubles.add(write).add(other);

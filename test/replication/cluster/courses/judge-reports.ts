@@ -11,6 +11,8 @@ const VIEW_AGE_MS = 3_000;
 export class Reports {
   readonly #losses: { readonly site: Site; readonly report: ClusterReport; readonly writes: number }[] = [];
   readonly #reusing = new Set<Site>();
+  /** The originals that have reported a life of their clone. */
+  readonly #haveMetClone = new Set<Site>();
 
   constructor(private readonly world: World) {}
 
@@ -31,8 +33,15 @@ export class Reports {
         }
         return writes().some((write) => covers(report, write) && this.#isLoss(write, peer(), report));
       case 'restored':
+        // A skip moves the window without a copy. In a later life, the sender takes the loss of that step for lost copies.
+        if (writes().some((write) => write.skippedFor.has(peer()) && write.life !== site.store.life)) {
+          return peer().failedOverAtMs !== undefined;
+        }
         return peer().undoneArrivals.some((one) => one.topic.name === topic && one.batch.origin === site.name);
       case 'sourceRestored':
+        if (judge.written.some(({ origin, life }) => origin.isClone && message.includes(`the life "${life}"`))) {
+          this.#haveMetClone.add(site);
+        }
         return this.canSeemRestored(site);
       case 'reusedPositions':
         this.#reusing.add(site);
@@ -64,7 +73,7 @@ export class Reports {
 
   /** A clone is a restored backup of its original. Without a life, its copies look to the original like those of lost writes. */
   canSeemRestored(site: Site): boolean {
-    if (site.failedOverAtMs !== undefined || site.isClone) return true;
+    if (site.failedOverAtMs !== undefined || site.isClone || this.#haveMetClone.has(site)) return true;
     return this.world.judge.written.some(
       ({ origin, life }) => origin.isClone && origin.name === site.name && life === undefined,
     );

@@ -26,6 +26,8 @@ export class Membership {
   readonly #deletedBeforeJoin = new Set<Written>();
   #startAt: 'earliest' | 'latest' = 'earliest';
   #hasLeft = false;
+  /** The peer has announced a new join of its own since it has left. */
+  #hasReturned = false;
   /** The first request of the peer that a replication has answered. */
   #heardAtMs: number | undefined;
   /** A pair joins at most once after the first start. */
@@ -57,7 +59,12 @@ export class Membership {
   /** False if the source must know that it has added, removed or declared this peer. */
   get canSeemForgotten(): boolean {
     if (this.isDeclared) return false;
-    return this.state === 'joining' || this.#isRemovalInDoubt || (this.state === 'out' && !this.#hasLeft);
+    return (
+      this.state === 'joining' ||
+      this.#isRemovalInDoubt ||
+      (this.state === 'out' && !this.#hasLeft) ||
+      this.#hasReturned
+    );
   }
 
   /** Since when the source knows of a sender that it has neither added, removed nor declared. */
@@ -112,9 +119,17 @@ export class Membership {
         this.state = 'out';
       };
       // A failover can have removed each trace of the peer.
-      const takeError = ({ message }: Error) => message.includes('must be one of the peers') && takeRemoval();
+      const takeError = ({ message }: Error) => {
+        if (!message.includes('must be one of the peers')) return;
+        this.#isRemovalInDoubt = true;
+        takeRemoval();
+      };
       replication.removePeer(peer.name).then(takeRemoval, takeError);
     }
+  }
+
+  takeGreeting(): void {
+    this.#hasReturned ||= this.#hasLeft;
   }
 
   takeRequest(): void {

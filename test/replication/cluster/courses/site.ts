@@ -68,7 +68,7 @@ export class Site {
   readonly arrivals: Arrival[] = [];
   readonly undoneArrivals: Arrival[] = [];
   /** The writes and the copies that failovers have removed. */
-  readonly undoneBatches: Pick<Written, 'topic' | 'segmentId' | 'position' | 'atMs'>[] = [];
+  readonly undoneBatches: (Pick<Written, 'topic' | 'segmentId' | 'position' | 'atMs'> & { isCopy?: true })[] = [];
   /** The messages of `arrivals`. */
   readonly arrived = new Map<string, Arrival>();
   /** The last failover that has removed each message. */
@@ -182,6 +182,7 @@ export class Site {
     clone.store.restore(this.store.snapshot());
     if (this.store.life !== undefined) clone.beginLife();
     clone.inherited = new Set(this.writes);
+    clone.undoneBatches.push(...this.undoneBatches);
     clone.skewMs = this.skewMs;
     clone.hasClockGoneBack = this.hasClockGoneBack;
     return clone;
@@ -211,7 +212,13 @@ export class Site {
     for (const arrival of this.arrivals.splice(replica.arrivals)) {
       const { topic, segment, batch, atMs } = arrival;
       this.undoneArrivals.push(arrival);
-      this.undoneBatches.push({ topic, segmentId: segment?.segmentId ?? 0, position: batch.position, atMs });
+      this.undoneBatches.push({
+        topic,
+        segmentId: segment?.segmentId ?? 0,
+        position: batch.position,
+        atMs,
+        isCopy: true,
+      });
       for (const message of arrival.batch.data.split(',')) {
         this.arrived.delete(message);
         this.#undoneAtMs.set(message, nowMs);
