@@ -135,11 +135,18 @@ describe('the writes that a peer has dropped', () => {
   });
 
   it('are not released before the sender has looked at them', async () => {
-    const stage = await afterLostStore();
-    await stage.pass(120_000);
-    stage.east.store.produce('t', 'dropped');
+    const stage = await newForkStage({});
+    const { store } = stage.east;
+    await stage.writeMany(1, 2_000);
+    const replica = store.snapshot();
+    store.skewMs = AHEAD_MS;
+    await stage.writeMany(1, 200);
+    store.restore(replica);
+    store.skewMs = 0;
+    await stage.pass(180_000);
+    store.produce('t', 'dropped');
     stage.retain();
-    expect(stage.east.store.data('t')).toEqual(['dropped']);
+    expect(store.data('t')).toEqual(['dropped']);
   });
 
   it('keep their sealed segment from being pruned until the skip', async () => {
