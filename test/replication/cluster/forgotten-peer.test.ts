@@ -147,35 +147,38 @@ describe('a cluster with own messages and a sender that is not its peer', () => 
     expect(west.codes()).toEqual(['forgottenPeer']);
   });
 
-  it.each(['replicateCluster', 'createReceiver'] as const)(
-    'keeps them if a removed peer joins again, and its requests reach %s',
-    async (reaches) => {
-      const { west, north, pass, settle, startNorth, trimWest } = await withOwnMessage({ reaches });
-      await pass(10 * SECOND);
-      await settle(west.replication.removePeer('north'));
-      // A restart is no new join.
-      startNorth();
-      await pass(2 * MINUTE);
-      expect(west.replication.status()).toMatchObject({ health: 'healthy', removedPeers: ['north'] });
+  it.each([
+    { way: 'on a new store', reaches: 'replicateCluster' },
+    { way: 'on a new store', reaches: 'createReceiver' },
+    { way: 'after ten minutes', reaches: 'replicateCluster' },
+    { way: 'after ten minutes', reaches: 'createReceiver' },
+  ] as const)('keeps them if a removed peer starts $way, and its requests reach $reaches', async ({ way, reaches }) => {
+    const { west, north, pass, settle, startNorth, trimWest } = await withOwnMessage({ reaches });
+    await pass(10 * SECOND);
+    await settle(west.replication.removePeer('north'));
+    // A quick restart is no return.
+    startNorth();
+    await pass(2 * MINUTE);
+    expect(west.replication.status()).toMatchObject({ health: 'healthy', removedPeers: ['north'] });
 
-      north.stop();
-      north.store.restore({ topics: new Map(), state: undefined });
-      startNorth();
-      await pass(10 * SECOND);
-      trimWest();
-      west.produce('orders', 'later');
-      await pass(2 * MINUTE);
-      trimWest();
-      expect(west.store.data('orders')).toContain('later');
-      expect(west.replication.status()).toMatchObject({ ...FORGOTTEN, removedPeers: [] });
+    north.stop();
+    if (way === 'on a new store') north.store.restore({ topics: new Map(), state: undefined });
+    else await pass(10 * MINUTE);
+    startNorth();
+    await pass(10 * SECOND);
+    trimWest();
+    west.produce('orders', 'later');
+    await pass(2 * MINUTE);
+    trimWest();
+    expect(west.store.data('orders')).toContain('later');
+    expect(west.replication.status()).toMatchObject({ ...FORGOTTEN, removedPeers: [] });
 
-      await settle(west.replication.removePeer('north'));
-      await pass(2 * MINUTE);
-      trimWest();
-      expect(west.store.data('orders')).toEqual([]);
-      expect(west.replication.status().health).toBe('healthy');
-    },
-  );
+    await settle(west.replication.removePeer('north'));
+    await pass(2 * MINUTE);
+    trimWest();
+    expect(west.store.data('orders')).toEqual([]);
+    expect(west.replication.status().health).toBe('healthy');
+  });
 
   it('prunes a sealed segment with only copies, and keeps a sealed segment with an own message', async () => {
     const { west, north, pass, settle, startWest, startNorth } = northForgotten();

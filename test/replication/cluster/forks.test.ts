@@ -319,6 +319,25 @@ describe('the lives of one segment', () => {
     expect(new Set(stage.east.codes())).toEqual(new Set(['restored']));
   });
 
+  it.each([
+    ['deleted', ['restored', 'trimmed']],
+    ['kept', ['restored']],
+  ])('notice the lost copies of a %s life, while the first batch of the next life is blocked', async (fate, codes) => {
+    const stage = await newForkStage(LIVES);
+    const { east, west } = stage;
+    const backup = west.store.snapshot();
+    const batches = await live(stage, 1);
+    west.store.reasonToReject = () => 'not now';
+    await live(stage, 1, () => stage.pass(180_000));
+    if (fate === 'deleted') stage.retain();
+    west.store.restore(backup);
+    west.store.reasonToReject = () => undefined;
+    await stage.pass(600_000);
+
+    expect([...new Set(east.codes())]).toEqual(['blocked', ...codes]);
+    expect(stage.arrivalOf(batches).missing).toEqual(fate === 'deleted' ? batches : []);
+  });
+
   it('draw a report if a restore has removed the last life whole', async () => {
     const stage = await newForkStage(LIVES);
     const { east } = stage;

@@ -86,11 +86,11 @@ export class ForgottenPeers<Data> {
     return this.options.otherSenders().filter(({ name }) => !this.#declared.has(name));
   }
 
-  /** A restart does not begin that time again. */
+  /** A restart does not begin that time again, even if the clock has gone far back. */
   #joinEndOf({ name, sinceMs }: OtherSender): number | undefined {
     if (sinceMs === undefined) return undefined;
     const { clock, now } = this.options;
-    return this.#joinEndsMs.get(name) ?? clock.nowMs + JOIN_MS - Math.max(0, now() - sinceMs);
+    return this.#joinEndsMs.get(name) ?? clock.nowMs + JOIN_MS - Math.abs(now() - sinceMs);
   }
 
   #searchOf(topic: TopicId, segmentId: number): Readonly<SegmentSearch> | undefined {

@@ -111,7 +111,7 @@ export class Gate<Data> {
 
   async #ask(): Promise<Outcome<Alive>> {
     const { joinId, greeting } = this.options;
-    const job = { kind: 'probe', join: joinId, isFirst: greeting?.isDue || undefined } as const;
+    const job = { kind: 'probe', join: joinId, firstAfter: greeting?.after } as const;
     const outcome = await Promise.race([
       carry(this.options, [{ job, batches: [] }]),
       this.options.clock.sleep(PROBE_TIMEOUT_MS),
@@ -120,7 +120,7 @@ export class Gate<Data> {
     if ('cause' in outcome) return outcome;
     const answer = outcome.value[0] as Alive | Failed;
     if (answer.type === 'failed') return { cause: new Error(`the peer has failed: ${answer.reason}`) };
-    if (greeting !== undefined) greeting.isDue = false;
+    if (greeting !== undefined) greeting.after = undefined;
     return { value: answer };
   }
 

@@ -1,6 +1,8 @@
 /** What a link needs from its owner. */
+
 import type { CallFacts, Tasks } from '../../../modules/tasks/index.js';
 import type { Now, Receive } from '../options.js';
+import type { Greeting } from '../wire/index.js';
 
 export type LinkClock = Pick<Tasks<unknown, CallFacts>, 'nowMs' | 'isOver' | 'sleep' | 'start'> & {
   readonly elapsedMs: number;
@@ -18,8 +20,7 @@ export interface LinkOptions<Data> {
   readonly maxBytesPerSecond?: number | undefined;
   /** The id of the peer's join at the latest message, which each probe names. */
   readonly joinId?: string | undefined;
-  /** While it is due, each probe says that the peer is new. The first answer ends that, also for later links. */
-  readonly greeting?: { isDue: boolean } | undefined;
+  readonly greeting?: Greeting | undefined;
   readonly clock: LinkClock;
   /** It measures a request more exactly than the ticks of the clock, but it can jump or stand still. */
   readonly now: Now;

@@ -1,4 +1,5 @@
 /** Makes a peer a member, and keeps its starting points through a failover of the store. */
+import type { Greeting } from '../wire/index.js';
 import type { PeersContext, Senders } from './context.js';
 import { DeletedHistory } from './deleted-history.js';
 import { StartingPoints } from './starting-points.js';
@@ -11,8 +12,7 @@ const PATIENCE_MS = { forStarts: 5_000, forHistory: 1_000 };
 const MAX_OPEN_TOPICS = 100;
 
 export class Joining<Data> {
-  /** It is due from a new join until the peer has answered a probe. */
-  readonly greeting = { isDue: false };
+  readonly greeting: Greeting = { after: 'start' };
   readonly #rounds: TopicRounds<Data>;
   #join: Join | undefined;
   #starts: StartingPoints<Data> | DeletedHistory<Data> | undefined;
@@ -153,7 +153,7 @@ export class Joining<Data> {
     const isCancelled = (): boolean => this.#isCancelled || context.clock.isOver;
     const isLatest = join.startAt === 'latest';
     this.#isNew = join.openTopics === undefined;
-    this.greeting.isDue = this.#isNew;
+    if (this.#isNew) this.greeting.after = 'join';
     const starts = new StartingPoints(context, name, join, isCancelled);
     const history = isLatest || join.isRejoin ? undefined : new DeletedHistory(context, name, isCancelled);
     const needsAll = isLatest || join.openTopics === undefined;

@@ -45,7 +45,7 @@ export class Peers<Data> {
   readonly #record: StateRecord<Data>;
   readonly #given = new Map<string, GivenPeer<Data>>();
   readonly #lastLossAtMs = new Map<string, number>();
-  /** The senders that are not stored yet. The value is true if the sender has just made this cluster its peer. */
+  /** The senders that are not stored yet. The value is `isBack` of their request. */
   readonly #newSenders = new Map<string, boolean>();
 
   /** `onChange` is called when the results of `names` or `mayDelete` may have changed. */
@@ -95,22 +95,22 @@ export class Peers<Data> {
   otherSenders(): OtherSender[] {
     const { state } = this.#record;
     if (state === undefined) return [];
-    const unstored = [...this.#newSenders].filter(([name, isFirst]) => needsRecord(state, name, isFirst));
+    const unstored = [...this.#newSenders].filter(([name, isBack]) => needsRecord(state, name, isBack));
     const all = [...state.otherSenders, ...unstored.map(([name]) => ({ name, sinceMs: undefined }))];
     return all.filter(({ name }) => !this.#given.has(name));
   }
 
-  /** A request of this cluster has arrived. With `isFirst`, an earlier removal of that cluster no longer counts. */
-  takeSender(name: string, isFirst: boolean): void {
+  /** A request of this cluster has arrived. With `isBack`, an earlier removal of that cluster no longer counts. */
+  takeSender(name: string, isBack: boolean): void {
     const { clock, settings } = this.context;
     const { state } = this.#record;
-    if (this.#given.has(name) || (state !== undefined && !needsRecord(state, name, isFirst))) return;
+    if (this.#given.has(name) || (state !== undefined && !needsRecord(state, name, isBack))) return;
     if (this.#newSenders.has(name) || this.#newSenders.size >= MAX_SENDERS) return;
-    this.#newSenders.set(name, isFirst);
+    this.#newSenders.set(name, isBack);
     clock.start(async () => {
       const nowMs = settings.now();
       await this.#record.update((stored) =>
-        needsRecord(stored, name, isFirst) ? withSender(stored, name, nowMs) : stored,
+        needsRecord(stored, name, isBack) ? withSender(stored, name, nowMs) : stored,
       );
       this.#newSenders.delete(name);
     });

@@ -16,8 +16,8 @@ interface Check {
   readonly atMs: number;
   /** The time until the next check. */
   pauseMs: number;
-  /** True from the first request after a join until the record has the sender. */
-  isFirst: boolean;
+  /** True from the return of the sender until the record has the sender. */
+  isBack: boolean;
 }
 
 export class SenderNotes {
@@ -29,11 +29,11 @@ export class SenderNotes {
   ) {}
 
   /** Returns at once, because the record must not delay the copies. */
-  take(sender: string, isFirst: boolean): void {
+  take(sender: string, isBack: boolean): void {
     const last = this.#checks.get(sender);
-    if (!isFirst && last !== undefined && this.#ageOf(last) < last.pauseMs) return;
+    if (!isBack && last !== undefined && this.#ageOf(last) < last.pauseMs) return;
     if (last === undefined && this.#checks.size >= MAX_SENDERS) this.#checks.clear();
-    const check = { atMs: this.options.now(), pauseMs: RETRY_MS, isFirst: isFirst || last?.isFirst === true };
+    const check = { atMs: this.options.now(), pauseMs: RETRY_MS, isBack: isBack || last?.isBack === true };
     this.#checks.set(sender, check);
     // A later request retries a failure. The replication reports a record that cannot be used.
     this.#note(sender, check).catch(() => undefined);
@@ -44,9 +44,9 @@ export class SenderNotes {
     const state = parseState(text, this.options.cluster);
     // Without a record, no replication has run on this store.
     if (typeof text !== 'string' || state === undefined) return;
-    if (!needsRecord(state, sender, check.isFirst)) {
+    if (!needsRecord(state, sender, check.isBack)) {
       check.pauseMs = RECHECK_MS;
-      check.isFirst = false;
+      check.isBack = false;
     } else if (!state.notes.includes(sender) && state.notes.length < MAX_SENDERS && this.#ageOf(check) < RETRY_MS) {
       await this.store.saveState(withNotes(text, [...state.notes, sender]));
     }

@@ -99,9 +99,9 @@ export function isRemoved(state: ClusterState, name: string): boolean {
   return state.formerPeers.includes(name) && !isOtherSender(state, name);
 }
 
-/** `isFirst` says that the sender has just made this cluster its peer. A former peer has then returned. */
-export function needsRecord(state: ClusterState, name: string, isFirst: boolean): boolean {
-  return isNewSender(state, name) && (isFirst || !isRemoved(state, name));
+/** `isBack` says that the sender has joined, or has started after a long silence. An earlier removal then no longer counts. */
+export function needsRecord(state: ClusterState, name: string, isBack: boolean): boolean {
+  return isNewSender(state, name) && (isBack || !isRemoved(state, name));
 }
 
 export function withSender(state: ClusterState, name: string, sinceMs: number): ClusterState {

@@ -1,10 +1,12 @@
 /** Remembers what this process has got from each sender. */
 import type { IncomingRefusal, IncomingStatus } from '../receiver-status.js';
-import { type Answer, type Job, shortened } from '../wire/index.js';
+import { type Answer, type Job, type ProbeJob, shortened } from '../wire/index.js';
 import { newCopiesOf, reasonOfRefusal } from './outcome.js';
 import { Twins } from './twins.js';
 
 const MAX_SENDERS = 1_000;
+/** A restart takes less time. */
+const ABSENCE_MS = 5 * 60_000;
 
 export class Incoming {
   readonly twins = new Twins();
@@ -16,6 +18,11 @@ export class Incoming {
   #joins: { readonly last: string; readonly earlier: string | undefined } | undefined;
 
   constructor(readonly sender: string) {}
+
+  /** Call it before `takeRequest`. `sinceMs` is the start of this receiver. */
+  isReturn({ firstAfter }: ProbeJob, nowMs: number, sinceMs: number): boolean {
+    return firstAfter === 'join' || (firstAfter === 'start' && nowMs - (this.#lastHeardAtMs ?? sinceMs) >= ABSENCE_MS);
+  }
 
   takeRequest(nowMs: number): void {
     this.#lastHeardAtMs = nowMs;

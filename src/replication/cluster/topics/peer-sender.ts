@@ -1,9 +1,11 @@
 /** Sends all topics to one peer. */
+
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT, ReadHabit } from '../../send-queue/internal.js';
 import { PeerLink } from '../link/index.js';
 import type { Peer } from '../options.js';
+import type { Greeting } from '../wire/index.js';
 import { Backlogs } from './backlogs.js';
 import type { Arrival, Catalog } from './catalog.js';
 import type { ChangePoller } from './change-poller.js';
@@ -34,8 +36,8 @@ export interface GuardedPeer<Data> extends Peer<Data> {
   readonly join?:
     | { readonly id: string; owedAfter(earlierId: string | undefined): SourcePosition | undefined }
     | undefined;
-  /** It is due after a new join. The peer may have removed this cluster earlier, and must then learn of its return. */
-  readonly greeting?: { isDue: boolean };
+  /** The peer may have removed this cluster, and must then learn of its return. */
+  readonly greeting?: Greeting;
   /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
   readonly confirmStart?: (topic: string, hasProgress: boolean) => Promise<void>;
 }

@@ -16,6 +16,7 @@ export type Replicate = typeof replicateCluster<string, Message>;
 
 export interface Listener {
   takeReport(host: Host, report: ClusterReport): void;
+  takeCrash(host: Host): void;
   complain(complaint: string): void;
 }
 
@@ -41,7 +42,7 @@ export class Host {
   readonly receive: Receive<string> = async (request) => {
     const { replication, hasSecondProcess } = this;
     const membership = this.memberships.find(({ peer }) => peer.name === request.from);
-    if (request.header.includes('"isFirst":true')) membership?.takeGreeting();
+    if (request.header.includes('"firstAfter":"join"')) membership?.takeGreeting();
     if (hasSecondProcess && (replication === undefined || this.parts.dice.oneIn(3))) return this.#receiver(request);
     if (replication === undefined) throw new Error(INJECTED);
     const response = await replication.receive(request);
@@ -75,6 +76,7 @@ export class Host {
     this.replication = undefined;
     this.crashedAtMs = this.parts.time.nowMs;
     for (const membership of this.memberships) membership.takeCrash();
+    this.parts.listener.takeCrash(this);
   }
 
   /** A process that has ended before a failover cannot store a join again, and neither can a successor that has not read that join yet. */

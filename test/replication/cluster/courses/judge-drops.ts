@@ -9,8 +9,8 @@ import { isUpTo, type Site, type Written } from './site.js';
 import type { World } from './world.js';
 
 export class Drops {
-  /** Each write at risk, with the peers for which a report has named it. */
-  readonly #atRisk = new Map<Written, Set<Site>>();
+  /** Each write at risk, with the time at which a report has named it for a peer. */
+  readonly #atRisk = new Map<Written, Map<Site, number>>();
   readonly #doubles = new Set<Written>();
 
   constructor(private readonly world: World) {}
@@ -34,7 +34,7 @@ export class Drops {
   takeReport(site: Site, report: ClusterReport): boolean {
     const peer = this.world.judge.siteOf(report.peer);
     const writes = this.#writesAtRisk(site, report.topic);
-    for (const write of writes) if (covers(report, write)) this.#atRisk.get(write)?.add(peer);
+    for (const write of writes) if (covers(report, write)) this.#atRisk.get(write)?.set(peer, this.world.time.nowMs);
     return writes.length > 0;
   }
 
@@ -45,6 +45,14 @@ export class Drops {
     );
     for (const write of writes) write.skippedFor.add(this.world.judge.siteOf(peer));
     return writes.length > 0;
+  }
+
+  /** A failover can have undone the record of a drop, and then only the process knew of it. */
+  takeCrash(site: Site): void {
+    for (const [{ origin }, reports] of this.#atRisk) {
+      if (origin !== site) continue;
+      for (const [peer, atMs] of reports) if (atMs <= (site.failedOverAtMs ?? -1)) reports.delete(peer);
+    }
   }
 
   isAtRisk(write: Written): boolean {
@@ -80,7 +88,7 @@ export class Drops {
 
   #takeRisk(write: Written): void {
     if (this.#atRisk.has(write)) return;
-    this.#atRisk.set(write, new Set());
+    this.#atRisk.set(write, new Map());
     this.world.judge.count('writes at used positions');
   }
 

@@ -45,12 +45,13 @@ export class Statuses {
     }
   }
 
-  #judgeForgotten({ site, memberships }: Host): void {
+  #judgeForgotten({ site, memberships, startedAtMs }: Host): void {
     const { judge, time } = this.world;
     const oldest = site.writes.find((write) => site.keeps(write) && site.lists(write.topic.name));
     if (oldest === undefined || !this.world.isOn('holds')) return;
     for (const { peer, forgottenSinceMs = Infinity } of memberships) {
-      if (time.nowMs - Math.max(forgottenSinceMs, site.shownAtMs(oldest)) <= FAR_BEHIND_MS + CHECK_MS) continue;
+      const sinceMs = Math.max(forgottenSinceMs, site.shownAtMs(oldest), site.hasClockGoneBack ? startedAtMs : 0);
+      if (time.nowMs - sinceMs <= FAR_BEHIND_MS + CHECK_MS) continue;
       judge.complain(`healthy while a peer is forgotten: ${site.label} receives from ${peer.name}`);
     }
   }

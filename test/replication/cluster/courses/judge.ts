@@ -57,6 +57,10 @@ export class Judge implements Listener {
     }
   }
 
+  takeCrash({ site }: Host): void {
+    this.drops.takeCrash(site);
+  }
+
   takeSkip(host: Host, batch: BlockedBatch): void {
     const { site } = host;
     const { peer, topic, segmentId, position } = batch;
@@ -76,7 +80,7 @@ export class Judge implements Listener {
   takeRelease({ memberships }: Host, write: Written, askedAtMs: number): void {
     for (const { peer, forgottenSinceMs = Infinity } of memberships) {
       if (peer.hasEverHad(write)) continue;
-      if (this.world.isOn('holds') && forgottenSinceMs <= askedAtMs) {
+      if (this.world.isOn('holds') && forgottenSinceMs <= askedAtMs && !this.drops.isAtRisk(write)) {
         this.complain(`a batch is released that a forgotten peer needs: ${textOf(write, peer)}`);
       }
       if (this.drops.isReported(write, peer) && this.isOwed(write, peer)) {

@@ -26,8 +26,9 @@ export class Membership {
   readonly #deletedBeforeJoin = new Set<Written>();
   #startAt: 'earliest' | 'latest' = 'earliest';
   #hasLeft = false;
-  /** The peer has announced a new join of its own since it has left. */
-  #hasReturned = false;
+  #leftAtMs = Infinity;
+  /** The last request with which the peer has announced a join of its own. */
+  #greetedAtMs: number | undefined;
   /** The first request of the peer that a replication has answered. */
   #heardAtMs: number | undefined;
   /** A pair joins at most once after the first start. */
@@ -104,6 +105,7 @@ export class Membership {
     this.state = 'leaving';
     this.#undone = undefined;
     this.#hasLeft = true;
+    this.#leftAtMs = this.time.nowMs;
     this.#change('required', 'optional');
     this.finishChange(replication);
   }
@@ -129,7 +131,7 @@ export class Membership {
   }
 
   takeGreeting(): void {
-    this.#hasReturned ||= this.#hasLeft;
+    this.#greetedAtMs = this.time.nowMs;
   }
 
   takeRequest(): void {
@@ -166,6 +168,12 @@ export class Membership {
     this.state = 'joining';
     this.hasNewStart ||= this.#startAt === 'latest';
     this.#change('required', 'optional', ({ atMs }) => this.#startAt === 'earliest' || atMs >= undone.firstAtMs);
+  }
+
+  /** A process can look at a greeting only once its store works, which can be after the removal. */
+  get #hasReturned(): boolean {
+    if (this.#greetedAtMs === undefined) return false;
+    return Math.max(this.#greetedAtMs, this.source.troubledUntilMs) + NOTE_MS >= this.#leftAtMs;
   }
 
   /** A starting point is a position. Until it is stored again, a clock that has gone back can put a new write before it. */
