@@ -49,7 +49,7 @@ export function newNetwork<Name extends string>(libraries: Readonly<Record<Name,
 export class Cluster {
   readonly store: MemoryStore<string>;
   readonly reports: today.ClusterReport[] = [];
-  /** What becomes of the requests that this cluster sends. */
+  /** The fate of the requests that this cluster sends. */
   link: 'up' | 'down' | 'losesConfirmations' = 'up';
   /** Undefined while no process runs. */
   receive: today.Receive<string> | undefined;

@@ -1,4 +1,4 @@
-/** What the status says about a peer, and about a topic for that peer. */
+/** The status of a peer, and of a topic for that peer. */
 import type { ControllerStatus } from '../convergence/index.js';
 import type { PathCounts, ReplicatedSegment } from '../send-queue/index.js';
 import type { SegmentBacklog, TopicId } from './store.js';

@@ -1,4 +1,4 @@
-/** What a receiving process knows about the clusters that send to it. */
+/** The status of the clusters that send to one process. */
 
 /** Something that this process has not stored. The sender retries it. */
 export interface IncomingRefusal {
@@ -9,12 +9,12 @@ export interface IncomingRefusal {
   readonly reason: string;
 }
 
-/** What one process has got from one cluster since its start. The times are those of `now`. */
+/** The requests that one process has received from one cluster since its start. The times are those of `now`. */
 export interface IncomingStatus {
   readonly sender: string;
   /** The arrival of the last request. It is undefined if each request was refused as a whole. */
   readonly lastHeardAtMs: number | undefined;
-  /** The time since `lastHeardAtMs`. Another process of this cluster can have heard the sender later. */
+  /** The time since `lastHeardAtMs`. Another process of this cluster can have received a later request. */
   readonly silentMs: number | undefined;
   /** The new copies. A copy that arrives twice counts once. */
   readonly storedCopies: number;

@@ -11,7 +11,7 @@ import type { BrokerWorld } from './world.js';
 
 type Life = string | undefined;
 
-/** What the store shows at one moment. */
+/** The state of the store at one moment. */
 interface Look {
   readonly life: Life;
   /** The life of each batch that is no copy, by its segment and position. */

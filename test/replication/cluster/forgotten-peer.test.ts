@@ -36,7 +36,7 @@ function northForgotten({ hasPeer = false, reaches = 'replicateCluster', store }
   return { ...stage, startWest, startNorth, trimWest };
 }
 
-/** West has one message of its own, and has heard north for five seconds. */
+/** West has one message of its own, and has received from north for five seconds. */
 async function withOwnMessage(setup?: Setup, options?: Options) {
   const stage = northForgotten(setup);
   stage.west.create('orders');

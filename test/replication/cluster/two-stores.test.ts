@@ -5,7 +5,7 @@ import { MemoryStore } from './memory-store.js';
 import { MINUTE, SECOND } from './operator-stage.js';
 import { FORMAT, newStage } from './stage.js';
 
-/** The topics and lives that are heard in one second. */
+/** The topics and lives of the requests in one second. */
 type Heard = (second: number) => readonly (readonly [topic: string, life: string])[];
 
 function reportsInAnHour(heard: Heard, twins = new Twins()): number {

@@ -7,7 +7,7 @@ import { TopicInMemory } from './topic.js';
 let storesInProcess = 0;
 
 /**
- * A store in memory cannot be copied or restored, so it has one life. The time tells it from the stores of other processes, also of
+ * A store in memory cannot be copied or restored, so it has one life. The time distinguishes it from the stores of other processes, also of
  * earlier ones, and the count from the other stores of this process.
  */
 function newLife(now: Now): string {

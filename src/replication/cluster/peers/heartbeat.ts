@@ -1,5 +1,5 @@
 /**
- * Sends a probe to a peer that has had no request for some seconds, as in a cluster without topics. The peer can then tell a quiet sender
+ * Sends a probe to a peer that has had no request for some seconds, as in a cluster without topics. The peer can then distinguish a quiet sender
  * from a sender that has ended. A paused peer gets no probe, because it gets no messages either.
  */
 import type { GuardedPeer, SenderControls } from '../topics/index.js';

@@ -44,7 +44,7 @@ export async function removeOldLives<Data>(
   await topic.put(windowKey(segmentId, trace), JSON.stringify(renamed(newest.window, newest.producer, trace)));
 }
 
-/** Makes a window from the trace, for a life that has no window although its sender knows of confirmed copies. */
+/** Makes a window from the trace, for a life that has no window although its sender has evidence of copies. */
 export async function windowFromTrace<Data>(
   topic: TopicReads<Data>,
   segmentId: number,

@@ -1,4 +1,4 @@
-/** Finds out why the replication no longer has a topic. The list of topics alone cannot tell a deletion from a hand-over to another node. */
+/** Finds out why the replication no longer has a topic. The list of topics alone cannot distinguish a deletion from a hand-over to another node. */
 import type { MessageHashes } from '../../send-queue/index.js';
 import { readFacts } from '../records.js';
 import type { Catalog } from './catalog.js';

@@ -47,7 +47,7 @@ export function seenUpTo(progress: Progress): SourcePosition | undefined {
   return hole === undefined ? progress.cursor : earliest(progress.cursor, hole.end);
 }
 
-/** True if the destination may have dropped the batch. No read can tell a batch that a restore has kept from a new batch in its hole. */
+/** True if the destination may have dropped the batch. No read can distinguish a batch that a restore has kept from a new batch in its hole. */
 export function isInHole({ hole }: Progress, position: SourcePosition): boolean {
   return liesIn(position, hole);
 }

@@ -141,7 +141,7 @@ export class Events {
     this.world.judge.count('needless lives');
   }
 
-  /** Somebody starts a copy of the store, with the same configuration. Returns undefined while a peer joins or leaves. */
+  /** Starts a copy of the store, with the same configuration. Returns undefined while a peer joins or leaves. */
   clone(): Events | undefined {
     const { world, host } = this;
     if (!host.memberships.every(({ isSettled }) => isSettled)) return undefined;

@@ -59,7 +59,7 @@ export class Drops {
     return this.#atRisk.has(write);
   }
 
-  /** No read tells a batch that both histories have from one that only this store has. */
+  /** No read distinguishes a batch that both histories have from one that only this store has. */
   isInDoubt({ origin, topic, life }: Written): boolean {
     const isOfTwin = (other: Written) => other.origin !== origin && other.origin.name === origin.name;
     const { written } = this.world.judge;

@@ -147,7 +147,7 @@ export class Judge implements Listener {
     return problem.startsWith('Batches were deleted') && this.#reports.hasLoss(site);
   }
 
-  /** Nobody repeats a deletion or a skip on a clone. */
+  /** The operator repeats no deletion and no skip on a clone. */
   #canBeStuck({ origin, topic }: Written): boolean {
     if (this.world.deleted.has(topic.name)) return true;
     if (origin.writes.some((write) => write.topic.name === topic.name && this.drops.isAtRisk(write))) return true;

@@ -16,7 +16,7 @@ export class World {
   readonly dice: Dice;
   readonly judge = new Judge(this);
   readonly hosts: Host[];
-  /** A clone sends to the peers of its original, and nobody sends to it. A course has at most one. */
+  /** A clone sends to the peers of its original, and no cluster sends to it. A course has at most one. */
   clone: Host | undefined;
   /** Whether the stores name their lives from the start, from some round on, or never. */
   readonly lives: 'always' | 'later' | 'never';
