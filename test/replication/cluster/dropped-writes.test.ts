@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type BlockedBatch, createLayout } from '../../../src/replication/index.js';
 import { type ForkStage, newForkStage, WHOLE } from './fork-stage.js';
 import type { MemoryStoreOptions } from './memory-store.js';
+import { fail } from './operator-stage.js';
 import { newStage } from './stage.js';
 
 const AHEAD_MS = 1_800_000;
@@ -182,6 +183,19 @@ describe('the writes that a peer has dropped', () => {
     east.store.life = 'new';
     await stage.writeMany(1, 5_000);
     expect([...lags]).toEqual([undefined]);
+  });
+
+  it('stay blocked if the store takes a life before their record is stored', async () => {
+    const stage = await afterLostStore();
+    const { east } = stage;
+    east.store.before = (call) => call === 'put' && fail('the store is full');
+    await stage.pass(10_000);
+    await stage.writeMany(1, 5_000);
+    east.store.before = undefined;
+    east.store.life = 'new';
+    east.store.produce('t', 'later');
+    await stage.pass(60_000);
+    expect(blockedOf(stage)).toHaveLength(1);
   });
 
   it('end as soon as the store takes a life, although its clock is still behind', async () => {

@@ -35,12 +35,12 @@ export function complaintsOfCopies(
       const { number, topic, origin } = write;
       const key = `${topic.name} ${topic.generation} ${origin.label} ${message.split('=')[0]}`;
       const last = lastOfKey.get(key) ?? write;
-      // A late request can bring a write that a second join has excluded. The window of a later life does not drop it.
-      const isOfFormerJoin = write.duties.get(site) === 'optional' && write.life !== last.life;
+      // A late request can bring a write that the sender has given up. The window of a later life does not drop it.
+      const isGivenUp = write.life !== last.life && (write.duties.get(site) === 'optional' || isReportedAsLost(write));
       if (seen.has(message)) complain('a message is repeated', message, arrival);
       else if (number >= last.number) {
         if (!write.isUndone) lastOfKey.set(key, write);
-      } else if (hasOrder(write) && !isOfFormerJoin) complain('a message is out of order', message, arrival);
+      } else if (hasOrder(write) && !isGivenUp) complain('a message is out of order', message, arrival);
       seen.add(message);
     }
   }

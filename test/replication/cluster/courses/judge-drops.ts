@@ -43,7 +43,12 @@ export class Drops {
     const writes = this.#writesAtRisk(site, topic.name).filter(
       (write) => write.segmentId === segmentId && isUpTo(write.position, parseSourcePosition(position)),
     );
-    for (const write of writes) write.skippedFor.add(this.world.judge.siteOf(peer));
+    const to = this.world.judge.siteOf(peer);
+    for (const write of writes) write.skippedFor.add(to);
+    // The sender has not found the later writes in that hole yet. They get a report of their own.
+    for (const write of this.#writesAtRisk(site, topic.name)) {
+      if (write.segmentId === segmentId && !writes.includes(write)) this.#atRisk.get(write)?.delete(to);
+    }
     return writes.length > 0;
   }
 
