@@ -22,9 +22,10 @@ export const BATCH_TABLES = blockOf('tutorial.md', 'CREATE FUNCTION append_batch
 export const READ_BATCHES = blockOf('tutorial.md', 'ORDER BY ledger_id');
 export const DEBEZIUM_VIEW = blockOf('kafka-avro.md', 'customer_rows');
 export const UNKNOWN_VALUES = blockOf('kafka-avro.md', 'jsonb_object_keys');
-export const CLUSTER_LIVES = blockOf('replicate-cluster.md', 'CREATE UNLOGGED TABLE lives');
-const CLUSTER_ROWS = blockOf('replicate-cluster.md', 'CREATE TABLE topics');
-export const CLUSTER_TABLES = `${CLUSTER_ROWS}\n${CLUSTER_LIVES}`;
+export const CLUSTER_TABLES = blockOf('replicate-cluster.md', 'CREATE TABLE topics');
+const LIVES_START = CLUSTER_TABLES.indexOf('CREATE UNLOGGED TABLE lives');
+const CLUSTER_ROWS = CLUSTER_TABLES.slice(0, LIVES_START);
+export const CLUSTER_LIVES = CLUSTER_TABLES.slice(LIVES_START);
 /** With this function, the store names no life until `CLUSTER_LIVES` replaces it. */
 export const NO_LIFE = "CREATE FUNCTION present_life() RETURNS uuid LANGUAGE sql AS 'SELECT NULL::uuid'";
 export const CLUSTER_TABLES_WITHOUT_LIFE = `${CLUSTER_ROWS}\n${NO_LIFE}`;

@@ -5,7 +5,7 @@
  */
 import type { ReceiverOptions } from '../options.js';
 import type { ClusterStore } from '../store.js';
-import { MAX_SENDERS, needsRecord, parseState, withNotes } from './state.js';
+import { isRemoved, MAX_SENDERS, needsRecord, parseState, withNotes } from './state.js';
 
 /** A write can remove a note, so the record is read again until the replication has taken the note. */
 const RETRY_MS = 5_000;
@@ -16,7 +16,7 @@ interface Check {
   readonly atMs: number;
   /** The time until the next check. */
   pauseMs: number;
-  /** True from the return of the sender until the record has the sender. */
+  /** True from the return of the sender for as long as the record can call it removed. */
   isBack: boolean;
 }
 
@@ -42,12 +42,11 @@ export class SenderNotes {
   async #note(sender: string, check: Check): Promise<void> {
     const text = await this.store.loadState();
     const state = parseState(text, this.options.cluster);
+    check.isBack &&= state !== undefined && isRemoved(state, sender);
     // Without a record, no replication has run on this store.
     if (typeof text !== 'string' || state === undefined) return;
-    if (!needsRecord(state, sender, check.isBack)) {
-      check.pauseMs = RECHECK_MS;
-      check.isBack = false;
-    } else if (!state.notes.includes(sender) && state.notes.length < MAX_SENDERS && this.#ageOf(check) < RETRY_MS) {
+    if (!needsRecord(state, sender, check.isBack)) check.pauseMs = RECHECK_MS;
+    else if (!state.notes.includes(sender) && state.notes.length < MAX_SENDERS && this.#ageOf(check) < RETRY_MS) {
       await this.store.saveState(withNotes(text, [...state.notes, sender]));
     }
   }

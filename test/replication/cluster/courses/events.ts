@@ -313,6 +313,7 @@ export class Events {
 
   #moveClockBy(ms: number): void {
     this.host.site.skewMs += ms;
+    this.host.site.hasClockJumped ||= ms >= 4 * 60_000;
     if (ms < 0) this.host.site.hasClockGoneBack = true;
     this.#tell(`moves its clock by ${ms} ms`);
   }

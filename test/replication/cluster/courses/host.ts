@@ -42,7 +42,8 @@ export class Host {
   readonly receive: Receive<string> = async (request) => {
     const { replication, hasSecondProcess } = this;
     const membership = this.memberships.find(({ peer }) => peer.name === request.from);
-    if (request.header.includes('"firstAfter":"join"')) membership?.takeGreeting();
+    const greeting = this.site.hasClockJumped ? '"firstAfter":' : '"firstAfter":"join"';
+    if (request.header.includes(greeting)) membership?.takeGreeting();
     if (hasSecondProcess && (replication === undefined || this.parts.dice.oneIn(3))) return this.#receiver(request);
     if (replication === undefined) throw new Error(INJECTED);
     const response = await replication.receive(request);

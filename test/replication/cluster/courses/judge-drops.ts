@@ -16,12 +16,9 @@ export class Drops {
   constructor(private readonly world: World) {}
 
   takeWrite(write: Written): void {
-    const { origin, topic, segmentId, position, life } = write;
+    const { origin, position, life } = write;
     if (life !== undefined) return;
-    const lostCopies = origin.undoneBatches.filter((one) => {
-      return one.isCopy && one.topic.name === topic.name && one.segmentId === segmentId;
-    });
-    if (lostCopies.some((copy) => isUpTo(position, copy.position))) this.#takeRisk(write);
+    if (origin.hasLostCopyAt(write)) this.#takeRisk(write);
     for (const other of this.world.judge.written) {
       if (!areRivals(write, other)) continue;
       if (isSameEntry(position, other.position)) this.#doubles.add(write).add(other);

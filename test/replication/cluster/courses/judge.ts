@@ -80,7 +80,7 @@ export class Judge implements Listener {
   takeRelease({ memberships }: Host, write: Written, askedAtMs: number): void {
     for (const { peer, forgottenSinceMs = Infinity } of memberships) {
       if (peer.hasEverHad(write)) continue;
-      if (this.world.isOn('holds') && forgottenSinceMs <= askedAtMs && !this.drops.isAtRisk(write)) {
+      if (this.world.isOn('holds') && forgottenSinceMs <= askedAtMs && !write.origin.hasLostCopyAt(write)) {
         this.complain(`a batch is released that a forgotten peer needs: ${textOf(write, peer)}`);
       }
       if (this.drops.isReported(write, peer) && this.isOwed(write, peer)) {

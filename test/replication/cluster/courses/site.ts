@@ -82,6 +82,7 @@ export class Site {
   failedOverAtMs: number | undefined;
   skewMs = 0;
   hasClockGoneBack = false;
+  hasClockJumped = false;
   isStrict = false;
   isSlow = false;
   /** Until then, all calls fail, some calls fail, or the calls for one topic fail or hang. */
@@ -186,6 +187,14 @@ export class Site {
     clone.skewMs = this.skewMs;
     clone.hasClockGoneBack = this.hasClockGoneBack;
     return clone;
+  }
+
+  /** True if a failover has removed a copy at that position of the segment, or after it. */
+  hasLostCopyAt({ topic, segmentId, position }: Written): boolean {
+    return this.undoneBatches.some((lost) => {
+      const isInSegment = lost.topic.name === topic.name && lost.segmentId === segmentId;
+      return lost.isCopy === true && isInSegment && isUpTo(position, lost.position);
+    });
   }
 
   keepReplica(): void {
