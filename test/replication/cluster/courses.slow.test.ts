@@ -7,6 +7,7 @@
  * - A write of the state hides the failover that undoes a join at `latest`, and the process ends too. The peer gets the excluded history.
  * - A failover of the source changes the layout and undoes a release, and the peer fails over too. The released batch draws a report `trimmed`.
  * - Failovers undo a join at `latest`, and the process ends too. Excluded history that was deleted draws a report `trimmed`.
+ * - A store without a life runs beside its clone, and then takes a life. A wait from before can resolve for a write that the peer has dropped.
  * - A segment is pruned while a peer joins again, which draws a report `trimmed` even if it was empty.
  *
  * The judge accepts one more: a batch is deleted too early or while its peer is no member, its progress is lost, and the store has a new life.

@@ -338,6 +338,22 @@ describe('the lives of one segment', () => {
     expect(stage.arrivalOf(batches).missing).toEqual(fate === 'deleted' ? batches : []);
   });
 
+  it('confirm no lost batch that a failover has brought back', async () => {
+    const stage = await newForkStage(LIVES);
+    const { east, pass, settle } = stage;
+    await settle(east.replication.pause('west'));
+    const lost = east.produce('t', 'anna=lost');
+    const replica = east.store.snapshot();
+    east.store.trim('t', lost.position);
+    await settle(east.replication.resume('west'));
+    await stage.writeMany(1, 2_000);
+    east.store.restore(replica);
+    await pass(10_000);
+    await settle(east.replication.resume('west'));
+
+    await expect(settle(east.replication.untilCopied(lost))).rejects.toThrow('lost');
+  });
+
   it('draw a report if a restore has removed the last life whole', async () => {
     const stage = await newForkStage(LIVES);
     const { east } = stage;

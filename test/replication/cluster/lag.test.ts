@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createLayout, splitSegment } from '../../../src/modules/layout/index.js';
 import { readEnds } from '../../../src/replication/cluster/topics/looks.js';
+import { LoopSight } from '../../../src/replication/cluster/topics/loop-sight.js';
 import { topicsOn } from './loads.js';
 import type { Call } from './memory-store.js';
 import { fail, hang, MINUTE, SECOND } from './operator-stage.js';
@@ -46,6 +47,24 @@ describe('the lag after a start beside a backlog of unknown age', () => {
     expect(replication.status().health).toBe('unhealthy');
     await pass(2 * MINUTE);
     expect(replication.status().health).toBe('healthy');
+  });
+});
+
+describe('the reads of a loop', () => {
+  it('count as a look only if they are for a copy, because a search can begin after an unseen write', async () => {
+    const clock = { elapsedMs: 0, nowMs: 0 };
+    const sight = new LoopSight(clock as never);
+    const readEnd = (isForCopy: boolean) =>
+      sight.readSegment(0, async () => ({ batches: [], deletedUpTo: undefined }), isForCopy);
+    const readFacts = () => sight.readFacts(async () => ({ exists: true, generation: 0 }));
+    await readFacts();
+    await readEnd(true);
+    clock.elapsedMs = 500;
+    await readFacts();
+    await readEnd(false);
+    expect(sight.seenAtMs).toBe(0);
+    await readEnd(true);
+    expect(sight.seenAtMs).toBe(500);
   });
 });
 

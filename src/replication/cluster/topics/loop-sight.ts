@@ -12,7 +12,7 @@ const NEVER = Number.NEGATIVE_INFINITY;
 type Part = number | 'facts';
 
 export class LoopSight {
-  /** The start of the last read of the facts, and for each active segment the start of the last read that has found its end. */
+  /** The start of the last read of the facts, and for each active segment the start of the last read for a copy that has found its end. */
   #seen = new ByAge<Part>();
   /** The parts whose last read has not succeeded, each with the tick from which it counts as unreadable. */
   readonly #unanswered = new Map<Part, number>();
@@ -38,9 +38,13 @@ export class LoopSight {
     });
   }
 
-  readSegment<Data>(segmentId: number, read: () => Promise<SegmentRead<Data>>): Promise<SegmentRead<Data>> {
+  readSegment<Data>(
+    segmentId: number,
+    read: () => Promise<SegmentRead<Data>>,
+    isForCopy: boolean,
+  ): Promise<SegmentRead<Data>> {
     // The loop checks the result.
-    return this.#follow(segmentId, read, (result) => result?.batches?.length === 0);
+    return this.#follow(segmentId, read, (result) => isForCopy && result?.batches?.length === 0);
   }
 
   async #follow<Value>(part: Part, read: () => Promise<Value>, showsAll: (value: Value) => boolean): Promise<Value> {

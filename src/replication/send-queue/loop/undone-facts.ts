@@ -2,7 +2,7 @@
 
 import { isAfter } from '../../../modules/entry/index.js';
 import { withDropsOf } from './drops.js';
-import { withSkipsOf } from './exclusions.js';
+import { hullOf, withSkipsOf } from './exclusions.js';
 import { lastSeenIn, type PositionSpan, type Progress } from './progress.js';
 import { withInheritanceOf, withLasting } from './progress-merge.js';
 import type { SegmentRecord } from './segment-record.js';
@@ -23,6 +23,12 @@ export function withLastLoop(loaded: Progress, { progress }: SegmentRecord): Pro
 export function withRestored(loaded: Progress, { progress, deletableUpTo }: SegmentRecord): Progress {
   const explained = isAfter(deletableUpTo, loaded.undoneUpTo) ? { ...loaded, undoneUpTo: deletableUpTo } : loaded;
   return withSkipsOf(withInheritanceOf(explained, progress), progress);
+}
+
+/** Takes the record from the last life of the store. Its loop could not store these facts any more, or a failover has undone them. */
+export function withLossesOfLastLife(loaded: Progress, { progress }: SegmentRecord): Progress {
+  const lost = progress.lost === undefined ? loaded.lost : hullOf(loaded.lost, progress.lost);
+  return withDropsOf(lost === loaded.lost ? loaded : { ...loaded, lost }, progress);
 }
 
 /** The batches that a loop has read, and that the host was not allowed to delete. */

@@ -8,6 +8,9 @@ import { covers } from './judge-reports.js';
 import { isUpTo, type Site, type Written } from './site.js';
 import type { World } from './world.js';
 
+/** A loop stores its progress within this time, if its store works. */
+const SAVE_MS = 2_000;
+
 export class Drops {
   /** Each write at risk, with the time at which a report has named it for a peer. */
   readonly #atRisk = new Map<Written, Map<Site, number>>();
@@ -32,7 +35,7 @@ export class Drops {
     const peer = this.world.judge.siteOf(report.peer);
     const writes = this.#writesAtRisk(site, report.topic);
     for (const write of writes) if (covers(report, write)) this.#atRisk.get(write)?.set(peer, this.world.time.nowMs);
-    return writes.length > 0;
+    return writes.length > 0 || this.#atRisk.keys().some((one) => site.descendsFrom(one) && covers(report, one));
   }
 
   /** Returns false if the entry cannot stand for dropped writes. */
@@ -49,11 +52,14 @@ export class Drops {
     return writes.length > 0;
   }
 
-  /** A failover can have undone the record of a drop, and then only the process knew of it. */
+  /** Only the process knows of a drop whose record is not stored yet, or has been undone by a failover. */
   takeCrash(site: Site): void {
+    const { nowMs } = this.world.time;
+    const isUnstored = (atMs: number) => Math.max(atMs, site.troubledUntilMs) + SAVE_MS > nowMs;
     for (const [{ origin }, reports] of this.#atRisk) {
       if (origin !== site) continue;
-      for (const [peer, atMs] of reports) if (atMs <= (site.failedOverAtMs ?? -1)) reports.delete(peer);
+      for (const [peer, atMs] of reports)
+        if (isUnstored(atMs) || atMs <= (site.failedOverAtMs ?? -1)) reports.delete(peer);
     }
   }
 

@@ -33,8 +33,13 @@ export class Reports {
         }
         return writes().some((write) => covers(report, write) && this.#isLoss(write, peer(), report));
       case 'restored':
-        // A skip moves the window without a copy. In a later life, the sender takes the loss of that step for lost copies.
-        if (writes().some((write) => write.skippedFor.has(peer()) && write.life !== site.store.life)) {
+        // A skip moves the window without a copy. In a later life or after its own failover, the sender takes the loss of that step for lost copies.
+        if (
+          writes().some(
+            (write) =>
+              write.skippedFor.has(peer()) && (write.life !== site.store.life || site.failedOverAtMs !== undefined),
+          )
+        ) {
           return peer().failedOverAtMs !== undefined;
         }
         return peer().undoneArrivals.some((one) => one.topic.name === topic && one.batch.origin === site.name);

@@ -193,13 +193,17 @@ export class Membership {
   }
 
   #takeJoin(): void {
-    const { source } = this;
     this.takeDeletion();
     this.state = 'in';
     this.joinedAtMs = this.time.nowMs;
     const isOwed = (write: Written) => !this.#deletedBeforeJoin.has(write);
     if (this.#startAt === 'earliest') this.#change('optional', 'required', isOwed);
-    else this.#change('excluded', 'optional', ({ topic }) => !source.hasTopic(topic));
+    else this.#change('excluded', 'optional', (write) => this.#hasNoStart(write));
+  }
+
+  /** A join cannot fix a start in a topic that the store does not list. The operator avoids that, unless a crash repeats the join. */
+  #hasNoStart({ topic }: Written): boolean {
+    return !this.source.hasTopic(topic) || this.source.hasUnlisted(topic.name, this.#undone?.lastAtMs ?? Infinity);
   }
 
   #change(from: Duty, to: Duty, applies: (write: Written) => boolean = () => true): void {
