@@ -111,3 +111,26 @@ describe('a cluster that begins again on a new store, with a peer at the latest 
     expect(east.peerStatus('west')?.blocked).toEqual([]);
   });
 });
+
+describe.each(['earliest', 'latest'] as const)(
+  'a join at the %s message that a failover has undone under its process',
+  (startAt) => {
+    it('excludes no later write, although the clock is behind the batches from before the join', async () => {
+      const { east, west, pass, settle } = newStage(['east', 'west'], { hasLives: true });
+      east.create('t');
+      east.start({}, {});
+      await pass(10_000);
+      const replica = east.store.snapshot();
+      east.store.skewMs = 1_800_000;
+      east.store.trim('t', east.produce('t', 'old').position);
+      await settle(east.replication.addPeer('west', east.peer('west', { startAt })));
+      east.store.restore(replica);
+      east.store.skewMs = 0;
+      await pass(10_000);
+      east.produce('t', 'new');
+      await pass(10_000);
+
+      expect(west.store.data('t')).toEqual(['new']);
+    });
+  },
+);

@@ -2,9 +2,9 @@
  * The work of a first join at the earliest message: the peer starts after the batches and segments that were deleted before. This only
  * saves a false report of a loss, so the join does not wait long for a topic that fails or hangs. The loop of that topic reports the failure.
  */
-import type { SourcePosition } from '../../../modules/entry/index.js';
+import { earliest, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
-import { inTransaction, layoutOf, readFacts } from '../records.js';
+import { inTransaction, layoutOf, ONE_BATCH, readFacts, readSegment } from '../records.js';
 import type { TopicFacts, TopicReads } from '../store.js';
 import { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from '../topics/index.js';
 import { deletedHistoryOf } from './bounds.js';
@@ -106,7 +106,10 @@ async function missingStarts<Data>(topic: TopicReads<Data>, { owner, starts }: H
   const missing: History['starts'][number][] = [];
   for (const [segment, upTo] of starts) {
     if (!hasSegment(facts, owner, segment)) continue;
-    if ((await loadProgress(topic, owner, segment)) === undefined) missing.push([segment, upTo]);
+    if ((await loadProgress(topic, owner, segment)) !== undefined) continue;
+    // A failover can remove deleted batches for good. A clock that is behind then gives their positions to new batches.
+    const { deletedUpTo } = await readSegment(topic, segment.segmentId, undefined, ONE_BATCH);
+    missing.push([segment, earliest(upTo, deletedUpTo ?? undefined)]);
   }
   return missing;
 }

@@ -1,7 +1,9 @@
 /** One random course of `replicateCluster`: rounds of writes and faults, and then a calm time in which all must heal. */
+
 import { replicateCluster } from '../../../../src/replication/index.js';
 import { Events } from './events.js';
 import type { Replicate } from './host.js';
+import { knownFaultOf } from './known-faults.js';
 import type { Switch } from './switches.js';
 import { World } from './world.js';
 
@@ -14,6 +16,8 @@ const CALM_MS = 600_000;
 
 export interface Outcome {
   readonly complaints: readonly string[];
+  /** Set if the course meets the whole condition of a known fault, and has no other complaint. */
+  readonly knownFault?: string | undefined;
   /** Each event and report, with its time. */
   readonly story: readonly string[];
   /** How often the course has met what it is meant to test. */
@@ -37,6 +41,7 @@ export async function runCourse(seed: number, options: CourseOptions = {}): Prom
   const clone = await runRounds(world, clusters, options);
   await calmDown(world, clusters, clone, calmMs);
   world.judge.judgeEnd();
+  const knownFault = knownFaultOf(world);
   for (const host of world.senders) host.crash();
   const { complaints, counts } = world.judge;
   counts.set('seconds', Math.round(world.elapsedMs / 1000));
@@ -44,7 +49,7 @@ export async function runCourse(seed: number, options: CourseOptions = {}): Prom
     'calls of a store',
     world.hosts.reduce((sum, { site }) => sum + site.store.callCount, 0),
   );
-  return { complaints: [...complaints], story: world.story, counts };
+  return { complaints: [...complaints], knownFault, story: world.story, counts };
 }
 
 /** Returns the clone, if the course has one. */

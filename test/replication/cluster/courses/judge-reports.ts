@@ -31,7 +31,7 @@ export class Reports {
           const isPassed = (write: Written) => covers(report, write) && write.duties.get(peer()) !== 'required';
           return host.hasNewStartFor(report.peer) && writes().some(isPassed);
         }
-        return writes().some((write) => covers(report, write) && this.#isLoss(write, peer(), report));
+        return writes().some((write) => covers(report, write) && this.#isLoss(site, write, peer(), report));
       case 'restored':
         // A skip moves the window without a copy. In a later life or after its own failover, the sender takes the loss of that step for lost copies.
         if (
@@ -95,7 +95,7 @@ export class Reports {
     });
   }
 
-  #isLoss(write: Written, peer: Site, { message }: ClusterReport): boolean {
+  #isLoss(site: Site, write: Written, peer: Site, { message }: ClusterReport): boolean {
     if (write.duties.get(peer) === 'excluded') return false;
     if (!write.isDeletedEarly && (write.isUndone || write.origin.keeps(write))) return false;
     const viewMs = this.world.time.nowMs - VIEW_AGE_MS;
@@ -103,7 +103,7 @@ export class Reports {
     // A doubt is right only if the host has deleted a batch there too early, or while the peer was no member.
     const isUnreleased = write.isDeletedEarly === true || write.duties.get(peer) === 'optional';
     // A deleted batch no longer names its life. Without its progress, no sender knows the key of its copy.
-    const isKeyUnknown = write.life !== write.origin.store.life;
+    const isKeyUnknown = write.life !== site.store.life;
     return isUnreleased && (message.includes('can be missing') || isKeyUnknown);
   }
 

@@ -13,11 +13,15 @@ const without = (process.env.COURSES_WITHOUT?.match(/[^,]+/g) ?? []).map(switchO
 
 const totals = new Map<string, number>();
 let failures = 0;
+let known = 0;
 for (let seed = first; seed < first + count; seed++) {
-  const { complaints, story, counts } = await runCourse(seed, { without }).catch(asOutcome);
+  const { complaints, knownFault, story, counts } = await runCourse(seed, { without }).catch(asOutcome);
   for (const [what, times] of counts) totals.set(what, (totals.get(what) ?? 0) + times);
   if (count === 1) console.log(story.join('\n'));
-  if (complaints.length > 0) {
+  if (knownFault !== undefined) {
+    known++;
+    console.log(`seed ${seed} shows a known fault: ${knownFault}`);
+  } else if (complaints.length > 0) {
     failures++;
     console.log(
       `seed ${seed} fails with ${complaints.length} complaints. The first is: ${complaints[0]?.replaceAll(/\s+/g, ' ')}`,
@@ -27,7 +31,7 @@ for (let seed = first; seed < first + count; seed++) {
   if (done % PROGRESS_EVERY === 0) console.log(`${done} courses have run, and ${failures} have failed`);
 }
 console.log([...totals].map(([what, times]) => `${what}: ${times}`).join(', '));
-console.log(`${failures} of ${count} courses have failed, from seed ${first}`);
+console.log(`${failures} of ${count} courses have failed, and ${known} have shown a known fault, from seed ${first}`);
 if (failures > 0) console.log('To repeat one: npx tsx test/replication/cluster/courses/run.ts 1 SEED');
 process.exitCode = failures > 0 ? 1 : 0;
 

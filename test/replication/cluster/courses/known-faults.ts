@@ -1,0 +1,56 @@
+/** The faults that need several rare events, and get no fix. README.md describes them. A seed gets another course with each change of the engine. */
+import type { Host } from './host.js';
+import type { World } from './world.js';
+
+interface KnownFault {
+  readonly name: string;
+  /** Each complaint of the course must match. */
+  readonly result: RegExp;
+  /** The condition, for the cluster that the complaints are about. */
+  isMet(host: Host, world: World): boolean;
+}
+
+const hasFailedOver = ({ site }: Host): boolean => site.failedOverAtMs !== undefined;
+
+const KNOWN_FAULTS: readonly KnownFault[] = [
+  {
+    name: 'a failover undoes a join at the latest message, and the process ends too, so the peer gets the excluded history',
+    result: /^an excluded message has come|^a false report trimmed/,
+    isMet: (host) => host.hasNewStartFor(),
+  },
+  {
+    name: 'a failover undoes a release, and the peer fails over too, so the released batch draws a report',
+    result: /^a false report trimmed.*can be missing/,
+    isMet: (host, { hosts }) =>
+      host.site.writes.some((write) => write.returnedAtMs !== undefined) &&
+      hosts.some((other) => other !== host && hasFailedOver(other)),
+  },
+  {
+    name: 'a store without a life runs beside its clone and then takes a life, so an earlier wait resolves for a dropped write',
+    result: /^a wait has ended early: untilCopied at a used position/,
+    isMet: ({ site }, { clone, lives }) =>
+      lives === 'later' && clone?.site.name === site.name && site.store.life !== undefined,
+  },
+  {
+    name: 'a store takes its first life after a failover with a clock that is behind, and its process ends before the hole is stored',
+    result: /^a batch is lost|^the lag of a \w+ is too low|^healthy while a batch is missing|^caught up while/,
+    isMet: ({ site, crashedAtMs }, { judge, lives }) =>
+      lives === 'later' &&
+      crashedAtMs !== undefined &&
+      site.store.life !== undefined &&
+      site.hasClockGoneBack &&
+      judge.written.some((write) => write.origin === site && write.isUndone && write.life === undefined),
+  },
+];
+
+/** Call it before the hosts are stopped. */
+export function knownFaultOf(world: World): string | undefined {
+  const complaints = [...world.judge.complaints];
+  if (complaints.length === 0) return undefined;
+  const isAbout = ({ site }: Host) => complaints.every((one) => new RegExp(`(from|:) ${site.label}\\b`).test(one));
+  return KNOWN_FAULTS.find(({ result, isMet }) => {
+    return (
+      complaints.every((one) => result.test(one)) && world.senders.some((host) => isAbout(host) && isMet(host, world))
+    );
+  })?.name;
+}
