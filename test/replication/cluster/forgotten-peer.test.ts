@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { formatRequest } from '../../../src/replication/cluster/wire/index.js';
 import { createLayout, createReceiver } from '../../../src/replication/index.js';
 import type { MemoryStoreOptions } from './memory-store.js';
-import { hang, MINUTE, SECOND } from './operator-stage.js';
+import { fail, hang, MINUTE, SECOND } from './operator-stage.js';
 import { newStage, type Options } from './stage.js';
 
 const ORDERS = { name: 'orders', generation: 0 };
@@ -117,6 +117,15 @@ describe('a cluster with own messages and a sender that is not its peer', () => 
       expect(west.replication.status().health).not.toBe('healthy');
     }
     expect(west.replication.status()).toMatchObject(FORGOTTEN);
+  });
+
+  it('stays unhealthy while the search fails in a new life', async () => {
+    const { west, pass } = await withOwnMessage({ store: { hasLives: true } });
+    await pass(2 * MINUTE);
+    west.store.before = (call) => call === 'get' && fail('the store is down');
+    west.store.beginLife();
+    await pass(10 * SECOND);
+    expect(west.replication.status().problems).toContainEqual(FORGOTTEN.problems[0]);
   });
 
   it('keeps them after a failover has removed the sender from the record', async () => {

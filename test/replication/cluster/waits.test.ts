@@ -335,3 +335,33 @@ describe('the lag', () => {
     expect(east.peerStatus('west')?.lagMs).toBe(10_100);
   });
 });
+
+describe('a wait for two peers', () => {
+  it('resolves while the second peer gets a new loop whose stored cursor is before the write', async () => {
+    const { east, north, pass, settle, time } = newStage(['east', 'west', 'north']);
+    east.create('orders');
+    const replication = east.start();
+    await pass(5_000);
+    const replica = north.store.snapshot();
+    east.to('west').delayMs = 1_000;
+    east.store.before = (call) => call === 'put' && fail('the store is full');
+    const wait = watch(replication.untilCopied(east.produce('orders', 'a')));
+    await pass(500);
+    await settle(replication.pause('north'));
+    north.store.restore(replica);
+    east.store.before = undefined;
+    // Only the first read of the new loop is slow.
+    const topicOf = east.store.topic.bind(east.store);
+    east.store.topic = (name) => ({
+      ...topicOf(name),
+      async read(segmentId, after, limit) {
+        if (after === undefined) await time.wait(10_000);
+        return topicOf(name).read(segmentId, after, limit);
+      },
+    });
+    await settle(replication.resume('north'));
+    await pass(40_000);
+
+    expect(wait.state).toBe('resolved');
+  });
+});

@@ -105,7 +105,8 @@ export class OwnMessages<Data> {
     if (isCancelled()) return;
 
     if (search.hasOwnMessage) this.#withOwnMessage.add(entry);
-    else this.#withOwnMessage.delete(entry);
+    // In a new life, the search begins again. A look that fails then shows nothing.
+    else if (!('cause' in outcome)) this.#withOwnMessage.delete(entry);
     if ('cause' in outcome) {
       clock.report('callFailed', `${what} has failed`, { topic: name, cause: outcome.cause });
       this.#wanted.add(entry);

@@ -55,6 +55,8 @@ export class WriteWait<Data, Message extends MessageHashes> {
       await this.#untilPassed(pair, span);
       if (topic.isGone) return this.#afterDeparture(options);
       if (pair.isClosed) return;
+      // A new loop begins at the stored cursor, which can be before a write that the last loop has confirmed.
+      if (this.#isAhead(pair) && (await this.#hasBatch(this.write.position, this.write.life))) return this.run(options);
       const record = this.#confirmingRecordOf(pair);
       records.push(record);
       // A loop takes a drained segment from its stored progress, so that confirmation too can be from before the call.
@@ -81,6 +83,11 @@ export class WriteWait<Data, Message extends MessageHashes> {
 
   #hasPassed(pair: Pair<Data, Message>): boolean {
     return !isAfter(this.write.position, pair.trustedRecordOf(this.write.segmentId)?.confirmed);
+  }
+
+  #isAhead(pair: Pair<Data, Message>): boolean {
+    const record = pair.recordOf(this.write.segmentId);
+    return record !== undefined && isAfter(this.write.position, record.progress.cursor);
   }
 
   async #untilPassed(pair: Pair<Data, Message>, span: Span | undefined): Promise<void> {

@@ -287,7 +287,16 @@ export class Events {
     const { judge, time } = this.world;
     const askedAtMs = time.nowMs;
     const kept = this.host.site.keptIn(name);
-    const ids = await replication.pruneSegments(name, () => true);
+    const segmentIds = () => new Set(this.host.site.store.factsOf(name)?.layout?.segments.keys());
+    const before = segmentIds();
+    const ids = await replication
+      .pruneSegments(name, () => true)
+      .catch((error) => {
+        // The call can fail after its commit.
+        if (!before.isSubsetOf(segmentIds()))
+          for (const membership of this.host.memberships) membership.takePruning(name);
+        throw error;
+      });
     if (ids.length === 0) return;
     this.#tell(`has pruned the segments ${ids} of ${name}`);
     const pruned = kept.filter(({ segmentId, isUndone }) => ids.includes(segmentId) && !isUndone);
