@@ -343,19 +343,20 @@ describe('a wait for two peers', () => {
     const replication = east.start();
     await pass(5_000);
     const replica = north.store.snapshot();
-    east.to('west').delayMs = 1_000;
+    east.to('west').delayMs = 100;
     east.store.before = (call) => call === 'put' && fail('the store is full');
     const wait = watch(replication.untilCopied(east.produce('orders', 'a')));
-    await pass(500);
+    await pass(50);
     await settle(replication.pause('north'));
     north.store.restore(replica);
     east.store.before = undefined;
     // Only the first read of the new loop is slow.
+    let reads = 0;
     const topicOf = east.store.topic.bind(east.store);
     east.store.topic = (name) => ({
       ...topicOf(name),
       async read(segmentId, after, limit) {
-        if (after === undefined) await time.wait(10_000);
+        if (after === undefined && reads++ === 0) await time.wait(10_000);
         return topicOf(name).read(segmentId, after, limit);
       },
     });
