@@ -350,7 +350,7 @@ const ROWS: readonly Row[] = [
   [
     'a deletion is judged by this loop alone',
     'loop/deletions.ts',
-    '[stored, stored.lasting, progress.current.lasting]',
+    '[...ofStored, progress.current.lasting]',
     '[]',
     RETENTION,
     'second loop that lags',

@@ -133,7 +133,7 @@ const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, options?
     (store, peers, options) => replicateCluster(store, peers, { ...options, receivesOnlyFrom: [] }),
     { always: 'quietTime' },
   ],
-  ['releases a dropped batch', /^a dropped batch is released/, releasingWhileBlocked, LIFELESS],
+  ['releases a dropped batch', /^a dropped batch is released/, releasingWhileBlocked, { ...LIFELESS, always: 'clone' }],
   ['is healthy after it has reported a dropped batch', /^healthy while a dropped batch/, alwaysHealthy, LIFELESS],
   [
     'confirms a dropped batch',

@@ -11,8 +11,8 @@ import type { ReceiverOptions } from '../options.js';
 import type { OtherSender } from '../peers/index.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import { declaredSenders } from './option.js';
+import type { SegmentSearch } from './own-message-search.js';
 import { OwnMessages } from './own-messages.js';
-import type { SegmentSearch } from './topic-search.js';
 
 /** A new cluster sends before the other clusters have added it, so the report waits for this time. */
 const JOIN_MS = 60_000;

@@ -6,7 +6,7 @@ import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { ClusterClock } from '../clock.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import { Rotation } from '../topics/rotation.js';
-import { type SegmentSearch, TopicSearch } from './topic-search.js';
+import { OwnMessageSearch, type SegmentSearch } from './own-message-search.js';
 
 const MAX_LOOKS = 8;
 /** The pause between two looks at one topic. */
@@ -16,7 +16,7 @@ const CALL_EVERY_MS = TICK_MS;
 
 interface Entry<Data> {
   readonly name: string;
-  readonly search: TopicSearch<Data>;
+  readonly search: OwnMessageSearch<Data>;
   /** It is infinite during a look. */
   restsUntilMs: number;
 }
@@ -54,7 +54,7 @@ export class OwnMessages<Data> {
 
   add(name: string): void {
     if (!this.#entries.has(name)) {
-      const entry = { name, search: new TopicSearch(this.store, name), restsUntilMs: 0 };
+      const entry = { name, search: new OwnMessageSearch(this.store, name), restsUntilMs: 0 };
       this.#entries.set(name, entry);
       this.#unread?.add(entry);
     }

@@ -96,7 +96,8 @@ function* verbatim(archive: Archive, { archives, firstCalmNumber }: Run): Findin
     const calm = batchesOf(source).filter(({ batch }) => batch.origin === source.cluster && isCalm(batch));
     if (calm.length === 0) yield ['verbatim', `${source.cluster} has produced nothing at the end`];
     for (const { segment, batch } of calm) {
-      const producer = `pulsar.repl.${source.cluster}.${segment.segmentId}@${segment.createdAtMs}`;
+      const life = batch.life ? `~${batch.life}` : '';
+      const producer = `pulsar.repl.${source.cluster}.${segment.segmentId}@${segment.createdAtMs}${life}`;
       const twin = activeOf(archive).find(({ hashRange }) => hashRange.start === segment.hashRange.start);
       const window = archive.rows.get(`segment/${twin?.segmentId}/window/${producer}`) ?? '{"producers":{}}';
       const isWhole = payloads.has(batch.payload) && /^\d+:\d+$/.test(JSON.parse(window).producers[producer]);

@@ -13,6 +13,7 @@ export interface StoredSegment {
 export interface StoredBatch {
   readonly origin: string;
   readonly payload: string;
+  readonly life?: string | null;
 }
 
 /** All that a store has ever had, also what it has pruned since. */
@@ -57,8 +58,8 @@ export function* batchesIn(rows: ReadonlyMap<string, string>, segmentId: number)
     if (rest.startsWith('{')) yield [number, JSON.parse(rest)];
     while (rest.startsWith('[')) {
       const start = rest.indexOf('\n') + 1;
-      const [index, , origin, , , length] = JSON.parse(rest.slice(0, start));
-      yield [index, { origin, payload: rest.slice(start, start + length) }];
+      const [index, , origin, , , length, life] = JSON.parse(rest.slice(0, start));
+      yield [index, { origin, payload: rest.slice(start, start + length), ...(life && { life }) }];
       rest = rest.slice(start + length);
     }
   }

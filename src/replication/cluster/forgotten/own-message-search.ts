@@ -24,7 +24,7 @@ export interface SegmentSearch {
   unsavedReads: number;
 }
 
-export class TopicSearch<Data> {
+export class OwnMessageSearch<Data> {
   #facts: TopicFacts | undefined;
   #segments = new Map<number, SegmentSearch>();
 
