@@ -59,7 +59,7 @@ describe('the guard of the documented programs', { timeout: TIMEOUT_MS }, () => 
   const PLANTS = [
     {
       change: 'a name that an example imports is removed',
-      plant: [/^dist\/adapters\/memory\/index\.(js|d\.ts)$/, /\bMemoryTopic\b,?/g, ''],
+      plant: [/^dist\/(supervisor\/)?adapters\/memory\/index\.(js|d\.ts)$/, /\bMemoryTopic\b,?(?=[\w\s,]*\})/g, ''],
       fault: /has no exported member (named )?'MemoryTopic'/,
     },
     {

@@ -150,6 +150,26 @@ describe('the writes that a peer has dropped', () => {
     expect(store.data('t')).toEqual(['dropped']);
   });
 
+  it('are not caught up while the sender searches for them', async () => {
+    const stage = await newForkStage({});
+    const { east, time } = stage;
+    await stage.writeMany(1, 2_000);
+    const replica = east.store.snapshot();
+    east.store.skewMs = AHEAD_MS;
+    await stage.writeMany(1, 200);
+    east.store.restore(replica);
+    east.store.skewMs = 0;
+    await stage.pass(20_000);
+    east.store.before = () => time.wait(100);
+    stage.write();
+    const states = new Set<string | undefined>();
+    for (let i = 0; i < 100; i++) {
+      await stage.pass(50);
+      states.add(east.replication.topicStatus('t')?.peers[0]?.state);
+    }
+    expect([...states]).toEqual(['copying', 'blocked']);
+  });
+
   it('keep their sealed segment from being pruned until the skip', async () => {
     const { east, pass, settle } = newStage(['east', 'west']);
     await pass(AHEAD_MS);

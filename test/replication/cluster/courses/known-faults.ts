@@ -26,6 +26,12 @@ const KNOWN_FAULTS: readonly KnownFault[] = [
       hosts.some((other) => other !== host && hasFailedOver(other)),
   },
   {
+    name: 'a failover undoes a skip, and the process ends too, so a wait resolves for the skipped batch',
+    result: /^a wait has ended early: untilCopied of \S+! /,
+    isMet: (host) =>
+      hasFailedOver(host) && host.crashedAtMs !== undefined && host.site.writes.some((one) => one.skippedFor.size > 0),
+  },
+  {
     name: 'a store without a life runs beside its clone and then takes a life, so an earlier wait resolves for a dropped write',
     result: /^a wait has ended early: untilCopied at a used position/,
     isMet: ({ site }, { clone, lives }) =>
