@@ -1,13 +1,8 @@
 /**
- * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge does not excuse these known faults.
- * They need several rare events, and the manual names each. A seed soon gets another course, so the list names none.
+ * The random courses of `replicateCluster` with fixed seeds, and the proof that their judge finds faults. The judge excuses no known fault.
+ * `courses/known-faults.ts` has those that a long run counts. These are rarer:
  *
- * - A topic hangs during a first join, so its deleted history draws a report `trimmed`.
- * - A failover undoes a skip or a deletion that came too early, and the process ends too. `untilCopied` then resolves for that batch.
- * - A write of the state hides the failover that undoes a join at `latest`, and the process ends too. The peer gets the excluded history.
- * - A failover of the source changes the layout and undoes a release, and the peer fails over too. The released batch draws a report `trimmed`.
- * - Failovers undo a join at `latest`, and the process ends too. Excluded history that was deleted draws a report `trimmed`.
- * - A store without a life runs beside its clone, and then takes a life. A wait from before can resolve for a write that the peer has dropped.
+ * - A failover undoes a deletion that came too early, and the process ends too. `untilCopied` then resolves for that batch.
  * - A segment is pruned while a peer joins again, which draws a report `trimmed` even if it was empty.
  *
  * The judge accepts one more: a batch is deleted too early or while its peer is no member, its progress is lost, and the store has a new life.

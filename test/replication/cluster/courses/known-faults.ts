@@ -26,6 +26,14 @@ const KNOWN_FAULTS: readonly KnownFault[] = [
       hosts.some((other) => other !== host && hasFailedOver(other)),
   },
   {
+    name: 'a topic hangs during a first join, so its deleted history draws a report',
+    result: /^a false report trimmed/,
+    isMet: ({ site: { broken }, memberships }, { judge }) =>
+      broken?.hangs === true &&
+      memberships.some(({ joinedAtMs = Infinity }) => joinedAtMs <= broken.untilMs) &&
+      judge.complaints.values().every((one) => one.includes(`"${broken.topic}"`)),
+  },
+  {
     name: 'a failover undoes a skip, and the process ends too, so a wait resolves for the skipped batch',
     result: /^a wait has ended early: untilCopied of \S+! /,
     isMet: (host) =>
