@@ -57,7 +57,7 @@ export class OwnMessageSearch<Data> {
 
     for (const { segmentId, state } of facts.exists ? segments.values() : []) {
       const known = this.#segments.get(segmentId);
-      const search = known ?? (await loadSearch(topic, segmentId));
+      const search = known ?? (await loadSearch(topic, facts, segmentId));
       this.#segments.set(segmentId, search);
       while (search.result === 'open' && !isCancelled()) {
         if (await readOn(topic, segmentId, search)) continue;
@@ -74,7 +74,7 @@ export class OwnMessageSearch<Data> {
     await inTransaction(this.store, this.name, async (topic) => {
       const locked = await readFacts(topic);
       if (!locked.exists || !isSameLog(locked, facts) || !layoutOf(locked).segments.has(segmentId)) return;
-      await topic.put(keyOf(segmentId), JSON.stringify({ version: VERSION, upTo }));
+      await topic.put(keyOf(segmentId), JSON.stringify({ version: VERSION, generation: facts.generation, upTo }));
     });
     search.unsavedReads = 0;
   }
@@ -89,10 +89,19 @@ function keyOf(segmentId: number): string {
   return `${segmentPrefix(segmentId)}copies`;
 }
 
-async function loadSearch<Data>(topic: TopicReads<Data>, segmentId: number): Promise<SegmentSearch> {
-  const record: { version?: unknown; upTo?: string } | undefined = await readRecord(topic, keyOf(segmentId));
+async function loadSearch<Data>(
+  topic: TopicReads<Data>,
+  { generation }: TopicFacts,
+  segmentId: number,
+): Promise<SegmentSearch> {
+  const record: { version?: unknown; generation?: unknown; upTo?: string } | undefined = await readRecord(
+    topic,
+    keyOf(segmentId),
+  );
   checkVersion(`the record ${keyOf(segmentId)}`, record?.version, VERSION);
-  const copiesUpTo = record?.upTo === undefined ? undefined : parseSourcePosition(record.upTo);
+  // A host may have left the record of a deleted topic.
+  const upTo = record?.generation === generation ? record.upTo : undefined;
+  const copiesUpTo = upTo === undefined ? undefined : parseSourcePosition(upTo);
   return { copiesUpTo, result: 'open', unsavedReads: 0 };
 }
 

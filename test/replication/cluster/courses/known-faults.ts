@@ -10,6 +10,9 @@ interface KnownFault {
   isMet(host: Host, world: World): boolean;
 }
 
+/** A loop finds and stores a hole within this time, if its store works. */
+const HOLE_MS = 3_000;
+
 const hasFailedOver = ({ site }: Host): boolean => site.failedOverAtMs !== undefined;
 
 const KNOWN_FAULTS: readonly KnownFault[] = [
@@ -46,14 +49,9 @@ const KNOWN_FAULTS: readonly KnownFault[] = [
       lives === 'later' && clone?.site.name === site.name && site.store.life !== undefined,
   },
   {
-    name: 'a store takes its first life after a failover with a clock that is behind, and its process ends before the hole is stored',
+    name: 'a store takes its first life just after a failover with a clock that is behind, so writes before the cursor are not copied',
     result: /^a batch is lost|^the lag of a \w+ is too low|^healthy while a batch is missing|^caught up while/,
-    isMet: ({ site, crashedAtMs }, { judge, lives }) =>
-      lives === 'later' &&
-      crashedAtMs !== undefined &&
-      site.store.life !== undefined &&
-      site.hasClockGoneBack &&
-      judge.written.some((write) => write.origin === site && write.isUndone && write.life === undefined),
+    isMet: ({ site }) => site.hasClockGoneBack && (site.firstLifeAfterFailoverMs ?? Infinity) < HOLE_MS,
   },
 ];
 

@@ -83,6 +83,8 @@ export class Site {
   skewMs = 0;
   hasClockGoneBack = false;
   hasClockJumped = false;
+  /** The time from the last failover without a life to the first life. */
+  firstLifeAfterFailoverMs: number | undefined;
   isStrict = false;
   isSlow = false;
   /** Until then, all calls fail, some calls fail, or the calls for one topic fail or hang. */
@@ -174,6 +176,9 @@ export class Site {
 
   /** The name comes from the dice, so that it has no order, and is the same in each run of a seed. */
   beginLife(): void {
+    if (this.store.life === undefined && this.failedOverAtMs !== undefined) {
+      this.firstLifeAfterFailoverMs = this.time.nowMs - this.failedOverAtMs;
+    }
     this.store.life = this.dice.below(2 ** 32).toString(36);
   }
 
