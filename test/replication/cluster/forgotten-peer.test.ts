@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { formatRequest } from '../../../src/replication/cluster/wire/index.js';
-import { createLayout, createReceiver, createTopic, deleteTopic } from '../../../src/replication/index.js';
+import { createLayout, createReceiver } from '../../../src/replication/index.js';
 import type { MemoryStoreOptions } from './memory-store.js';
 import { fail, hang, MINUTE, SECOND } from './operator-stage.js';
 import { newStage, type Options } from './stage.js';
@@ -292,9 +292,7 @@ describe('a standby that only receives', () => {
   });
 
   it('ignores the search of a deleted topic whose records the store has kept', async () => {
-    const { west, north, pass, settle, startWest, startNorth } = northForgotten({
-      store: { keepsRecords: true, savesGenerations: true },
-    });
+    const { west, north, pass, startWest, startNorth } = northForgotten({ store: { keepsRecords: true } });
     west.store.skewMs = 30 * MINUTE;
     north.produce(north.create('orders').name, 'copy');
     startWest({ receivesOnlyFrom: ['north'] });
@@ -302,8 +300,8 @@ describe('a standby that only receives', () => {
     await pass(5 * SECOND);
     startWest();
     await pass(5 * SECOND);
-    await settle(deleteTopic(west.store, 'orders'));
-    await settle(createTopic(west.store, 'orders'));
+    west.store.delete('orders');
+    west.create('orders');
     west.store.skewMs = 0;
     west.produce('orders', 'own');
     await pass(10 * SECOND);
