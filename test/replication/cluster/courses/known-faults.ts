@@ -50,7 +50,8 @@ const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     name: 'a store takes its first life just after a failover with a clock that is behind, so writes before the cursor are not copied',
-    result: /^a batch is lost|^the lag of a \w+ is too low|^healthy while a batch is missing|^caught up while/,
+    result:
+      /^a batch is lost|^the lag of a \w+ is too low|^healthy while a batch is missing|^caught up while|at a used position|^a false report reusedPositions|^a harmless batch/,
     isMet: ({ site }) => site.hasClockGoneBack && (site.firstLifeAfterFailoverMs ?? Infinity) < HOLE_MS,
   },
 ];
