@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { formatSourcePosition } from '../../../src/modules/entry/index.js';
 import { type BlockedBatch, createLayout } from '../../../src/replication/index.js';
 import { type ForkStage, newForkStage, WHOLE } from './fork-stage.js';
 import type { MemoryStoreOptions } from './memory-store.js';
@@ -22,6 +23,26 @@ async function afterLostStore(options: MemoryStoreOptions<string> = {}): Promise
   east.create('t');
   east.start();
   return stage;
+}
+
+/** East writes one batch, and then fails over under its process. That removes the result of `lose`, whose clock was ahead. */
+async function afterFailover(
+  lose = (stage: ForkStage): Promise<unknown> => stage.writeMany(1, 200),
+): Promise<ForkStage> {
+  const stage = await newForkStage({});
+  const { store } = stage.east;
+  await stage.writeMany(1, 1_000);
+  const replica = store.snapshot();
+  store.skewMs = AHEAD_MS;
+  await lose(stage);
+  store.restore(replica);
+  store.skewMs = 0;
+  return stage;
+}
+
+function receiveCopy({ west, pass }: ForkStage): Promise<void> {
+  west.produce('t', 'copy');
+  return pass(2_500);
 }
 
 const blockedOf = ({ east }: ForkStage) => east.peerStatus('west')?.blocked ?? [];
@@ -112,19 +133,33 @@ describe('the writes that a peer has dropped', () => {
   });
 
   it('are not confirmed if the failover has removed only a copy from another cluster', async () => {
-    const stage = await newForkStage({});
-    const { east, west } = stage;
-    await stage.writeMany(1, 1_000);
-    const replica = east.store.snapshot();
-    east.store.skewMs = AHEAD_MS;
-    west.produce('t', 'copy');
-    await stage.pass(2_500);
-    east.store.restore(replica);
-    east.store.skewMs = 0;
+    const stage = await afterFailover(receiveCopy);
     const dropped = await stage.writeMany(1, 5_000);
 
     expect(stage.arrivalOf(dropped).missing).toEqual(dropped);
     expect(stage.waitsIn('rejected')).toEqual(dropped);
+  });
+
+  it('are all named at once if a new process finds them among lost copies', async () => {
+    const key = 'segment/0/progress/west';
+    let progress = '';
+    const stage = await afterFailover(async (early) => {
+      await receiveCopy(early);
+      await early.pass(10_000);
+      progress = early.east.store.records('t').get(key);
+    });
+    const { east, pass } = stage;
+    east.stop();
+    // The last write of the old process arrives after the failover.
+    await east.store.transaction('t', (topic) => topic.put(key, progress));
+    const last = ['a', 'b', 'c'].map((batch) => east.produce('t', batch)).at(-1);
+    east.start();
+    const named = new Set<string>();
+    for (let i = 0; i < 300; i++) {
+      await pass(100);
+      for (const { position } of blockedOf(stage)) named.add(position);
+    }
+    expect([...named]).toEqual([formatSourcePosition(last.position)]);
   });
 
   it('keep the lag of their peer unknown while their topic is paused', async () => {
@@ -136,14 +171,8 @@ describe('the writes that a peer has dropped', () => {
   });
 
   it('are not released before the sender has looked at them', async () => {
-    const stage = await newForkStage({});
+    const stage = await afterFailover();
     const { store } = stage.east;
-    await stage.writeMany(1, 2_000);
-    const replica = store.snapshot();
-    store.skewMs = AHEAD_MS;
-    await stage.writeMany(1, 200);
-    store.restore(replica);
-    store.skewMs = 0;
     await stage.pass(180_000);
     store.produce('t', 'dropped');
     stage.retain();
@@ -151,14 +180,8 @@ describe('the writes that a peer has dropped', () => {
   });
 
   it('are not caught up while the sender searches for them', async () => {
-    const stage = await newForkStage({});
+    const stage = await afterFailover();
     const { east, time } = stage;
-    await stage.writeMany(1, 2_000);
-    const replica = east.store.snapshot();
-    east.store.skewMs = AHEAD_MS;
-    await stage.writeMany(1, 200);
-    east.store.restore(replica);
-    east.store.skewMs = 0;
     await stage.pass(20_000);
     east.store.before = () => time.wait(100);
     stage.write();
@@ -219,14 +242,8 @@ describe('the writes that a peer has dropped', () => {
   });
 
   it('end as soon as the store takes a life, although its clock is still behind', async () => {
-    const stage = await newForkStage({});
+    const stage = await afterFailover(({ writeMany }) => writeMany(2, 200));
     const { east } = stage;
-    await stage.writeMany(2, 2_000);
-    const replica = east.store.snapshot();
-    east.store.skewMs = AHEAD_MS;
-    await stage.writeMany(2, 200);
-    east.store.restore(replica);
-    east.store.skewMs = 0;
     const dropped = await stage.writeMany(3, 15_000);
     east.store.life = 'new';
     const later = await stage.writeMany(3, 5_000);
