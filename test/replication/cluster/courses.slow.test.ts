@@ -5,8 +5,8 @@
  * - A failover undoes a deletion that came too early, and the process ends too. `untilCopied` then resolves for that batch.
  * - A segment is pruned while a peer joins again, which draws a report `trimmed` even if it was empty.
  *
- * The judge accepts one more: a batch is deleted too early or while its peer is no member, its progress is lost, and the store has a new life.
- * `trimmed` can then call it missing although the peer has it.
+ * The judge accepts the limits in `courses/README.md`, and one more: a batch is deleted too early or while its peer is no member, its progress
+ * is lost, and the store has a new life. `trimmed` can then call it missing although the peer has it.
  */
 import { describe, expect, it } from 'vitest';
 import { type ClusterStore, replicateCluster, type TopicReads } from '../../../src/replication/index.js';
