@@ -146,13 +146,15 @@ describe('the writes that a peer has dropped', () => {
     const stage = await afterFailover(async (early) => {
       await receiveCopy(early);
       await early.pass(10_000);
-      progress = early.east.store.records('t').get(key);
+      progress = early.east.store.records('t').get(key) ?? '';
     });
     const { east, pass } = stage;
     east.stop();
     // The last write of the old process arrives after the failover.
     await east.store.transaction('t', (topic) => topic.put(key, progress));
-    const last = ['a', 'b', 'c'].map((batch) => east.produce('t', batch)).at(-1);
+    east.produce('t', 'a');
+    east.produce('t', 'b');
+    const last = east.produce('t', 'c');
     east.start();
     const named = new Set<string>();
     for (let i = 0; i < 300; i++) {
