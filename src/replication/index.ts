@@ -73,6 +73,7 @@ export type {
   ReadLimit,
   SegmentBacklog,
   SegmentRead,
+  StoreChanges,
   TopicFacts,
   TopicId,
   TopicReads,
