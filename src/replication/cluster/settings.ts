@@ -45,6 +45,7 @@ export interface ClusterSettings extends Limits {
 
 export function checkStore<Data>(store: ClusterStore<Data>): void {
   checkHostObject('store', store, ['listTopics', 'topic', 'transaction', 'loadState', 'saveState']);
+  checkOptionalMembers(store);
 }
 
 export function settingsOf<Data, Message>(options: ReplicateClusterOptions<Data, Message>): ClusterSettings {
@@ -90,9 +91,15 @@ export function checkPeer<Data>(name: string, peer: Peer<Data>, cluster: string)
 export function checkReceiver<Data>(store: ClusterStore<Data>, options: ReceiverOptions): void {
   checkObject('store', store);
   for (const name of ['topic', 'transaction', 'loadState'] as const) checkFunction(`store.${name}`, store[name]);
+  checkOptionalMembers(store);
   checkObject('options', options);
   checkClusterName('options.cluster', options.cluster, 'this cluster');
   checkFunction('options.now', options.now);
+}
+
+function checkOptionalMembers<Data>({ changes, topicsAtOnce }: ClusterStore<Data>): void {
+  if (changes !== undefined) checkFunction('store.changes', changes);
+  if (topicsAtOnce !== undefined) checkInteger('store.topicsAtOnce', topicsAtOnce, 1);
 }
 
 function checkClusterName(label: string, name: string, owner: string): void {

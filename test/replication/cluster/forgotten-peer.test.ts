@@ -330,7 +330,7 @@ describe('the note of createReceiver about a new sender', () => {
     await pass(SECOND);
     const saveState = (text: string) => time.wait(2 * SECOND).then(() => west.store.saveState(text));
     const slowStore = new Proxy(west.store, {
-      get: (store, name) => (name === 'saveState' ? saveState : Reflect.get(store, name).bind(store)),
+      get: (store, name) => (name === 'saveState' ? saveState : Reflect.get(store, name)?.bind(store)),
     });
     await createReceiver(slowStore, { cluster: 'west', now: () => time.nowMs })(PROBE);
     await settle(west.replication.pause('east'));

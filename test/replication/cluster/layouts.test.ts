@@ -81,16 +81,16 @@ describe('the convergence of layouts', () => {
     await agree(stage, '0/1 8000/1');
   });
 
-  it('changes a layout although the transactions of twenty other topics hang', async () => {
+  it('changes a layout although the transactions of forty other topics hang', async () => {
     const stage = layoutStage(TWO);
     let hanging = 0;
     stage.east.store.before = (call, topic) => call === 'transaction' && topic !== 't' && new Promise(() => hanging++);
-    for (let i = 0; i < 20; i++) {
+    for (let i = 0; i < 40; i++) {
       stage.east.create(`t${i}`);
       stage.east.replication.changeLayout(`t${i}`, { type: 'split', segmentId: 0 }).catch(() => undefined);
     }
-    await stage.pass(500);
-    expect(hanging).toBe(4);
+    await stage.pass(400);
+    expect(hanging).toBe(32);
     await stage.east.split();
     await agree(stage, '0/1 8000/1');
   });

@@ -31,7 +31,7 @@ describe('a quiet topic whose batch is written and deleted without wake', () => 
     const appendCopy = () => store.transaction('t', (rows) => rows.append(0, ['copy'], 'north'));
     const cursor = store.produce('t', 'old');
     const pair = { records: [{ state: 'copying', segment: layout.segments.get(0), progress: { cursor } }] };
-    const news = async () => [...(await findNews({ store } as never, topic as never, [pair as never])).values()];
+    const news = async () => [...(await findNews(store.topic('t'), topic as never, [pair as never])).values()];
     await appendCopy();
     expect(await news()).toEqual(['copies']);
 

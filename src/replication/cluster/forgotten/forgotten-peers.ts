@@ -9,7 +9,8 @@ import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { ClusterClock } from '../clock.js';
 import type { ReceiverOptions } from '../options.js';
 import type { OtherSender } from '../peers/index.js';
-import type { ClusterStore, TopicId } from '../store.js';
+import type { TopicId } from '../store.js';
+import type { LimitedStore } from '../store-access.js';
 import { declaredSenders } from './option.js';
 import type { SegmentSearch } from './own-message-search.js';
 import { OwnMessages } from './own-messages.js';
@@ -18,7 +19,7 @@ import { OwnMessages } from './own-messages.js';
 const JOIN_MS = 60_000;
 
 export interface ForgottenOptions<Data> extends ReceiverOptions {
-  readonly store: ClusterStore<Data>;
+  readonly store: LimitedStore<Data>;
   readonly clock: ClusterClock;
   readonly receivesOnlyFrom: readonly string[] | undefined;
   /** The senders that are no peers, and were not removed. */

@@ -4,11 +4,11 @@
  */
 import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { ClusterClock } from '../clock.js';
-import type { ClusterStore, TopicId } from '../store.js';
+import type { TopicId } from '../store.js';
+import type { LimitedStore } from '../store-access.js';
 import { Rotation } from '../topics/rotation.js';
 import { OwnMessageSearch, type SegmentSearch } from './own-message-search.js';
 
-const MAX_LOOKS = 8;
 /** The pause between two looks at one topic. */
 const REST_MS = 2_000;
 /** The looks in turn make about one call of the store in this time. */
@@ -34,7 +34,7 @@ export class OwnMessages<Data> {
 
   /** The owner changes `names`, and then calls `add` or `remove`. */
   constructor(
-    private readonly store: ClusterStore<Data>,
+    private readonly store: LimitedStore<Data>,
     private readonly clock: ClusterClock,
     names: ReadonlySet<string>,
   ) {
@@ -81,7 +81,7 @@ export class OwnMessages<Data> {
       this.#nextTurnMs = nowMs + CALL_EVERY_MS * (this.#entries.get(next)?.search.calls ?? 1);
     }
     for (const entry of this.#wanted) {
-      if (this.#looks >= MAX_LOOKS) return;
+      if (this.#looks >= this.store.topicsAtOnce) return;
       if (nowMs >= entry.restsUntilMs) this.clock.start(() => this.#look(entry));
     }
   }

@@ -14,7 +14,7 @@ import { Controller, type Surroundings } from './controller.js';
 import { Exchanges } from './exchanges.js';
 import type { LayoutsOptions } from './options.js';
 import { prune } from './prune.js';
-import { StoreCalls } from './store-calls.js';
+import { storeCallsOf } from './store-calls.js';
 
 const OPERATIONS: readonly ManualOperation['type'][] = ['split', 'merge', 'rebucket', 'withdraw'];
 
@@ -27,7 +27,7 @@ export class Layouts {
   constructor(private readonly options: LayoutsOptions) {
     this.#shared = {
       options,
-      calls: new StoreCalls(options),
+      calls: storeCallsOf(options),
       exchanges: new Exchanges(options),
       peers: () => this.#peers,
       ready: new Promise((resolve) => {

@@ -3,7 +3,8 @@ import type { Segment } from '../../../modules/layout/index.js';
 import type { Caps, PeerState } from '../../../modules/merge-rule/internal.js';
 import type { Outcome } from '../../../modules/tasks/index.js';
 import type { Now } from '../options.js';
-import type { ClusterStore, TopicId } from '../store.js';
+import type { TopicId } from '../store.js';
+import type { StoreAccess } from '../store-access.js';
 import type { Exchanged, Failed, Refusal } from '../wire/index.js';
 
 interface Place {
@@ -25,7 +26,7 @@ export interface LayoutsClock {
 }
 
 export interface LayoutsOptions {
-  readonly store: Pick<ClusterStore<unknown>, 'topic' | 'transaction'>;
+  readonly access: Pick<StoreAccess<unknown>, 'run'>;
   readonly cluster: string;
   readonly caps: Caps;
   readonly now: Now;

@@ -1,12 +1,12 @@
 import type { ClusterClock } from '../clock.js';
 import type { ReceiverOptions } from '../options.js';
 import type { BlockedBatch } from '../peer-status.js';
-import type { ClusterStore } from '../store.js';
+import type { LimitedStore } from '../store-access.js';
 import type { GuardedPeer, SenderControls } from '../topics/index.js';
 
 /** What the peers need of the replication. */
 export interface PeersContext<Data> {
-  readonly store: ClusterStore<Data>;
+  readonly store: LimitedStore<Data>;
   readonly settings: ReceiverOptions & { readonly maxReplicaLagMs: number };
   readonly clock: ClusterClock;
 }

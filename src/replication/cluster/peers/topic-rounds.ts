@@ -2,8 +2,6 @@
 import { checkList, messageOf, show } from '../../../modules/errors.js';
 import type { PeersContext, Senders } from './context.js';
 
-const TOPICS_AT_ONCE = 8;
-
 interface Failure {
   readonly topic: string;
   readonly cause: unknown;
@@ -61,7 +59,7 @@ export class TopicRounds<Data> {
         else open.delete(topic);
       }
     };
-    await Promise.all(Array.from({ length: TOPICS_AT_ONCE }, takeTurns));
+    await Promise.all(Array.from({ length: this.context.store.topicsAtOnce }, takeTurns));
     return failure;
   }
 }

@@ -5,11 +5,9 @@
  */
 import { type Answer, busy, failed, SLOW_MS } from '../wire/index.js';
 
-const MAX_RUNNING = 8;
-/** With so many slow topics, the whole store is slow, and more calls would not help. */
-const MAX_SLOW = 24;
-/** The topics that have been slow in the last minutes leave the other places to those that have not. */
-const MAX_SLOW_AGAIN = 8;
+const TOPICS_AT_ONCE = 8;
+/** With so many slow topics for each place, the whole store is slow, and more calls would not help. */
+const SLOW_PER_PLACE = 3;
 const REMEMBER_MS = 300_000;
 /** After this time, the topic gets another try. Transactions keep that safe, even if the old work goes on. */
 const ABANDON_MS = 60_000;
@@ -35,7 +33,10 @@ export class TopicTurns {
   /** The last slow turn of each topic, the oldest first. */
   readonly #wereSlow = new Map<string, Turn>();
 
-  constructor(private readonly now: () => number) {}
+  constructor(
+    private readonly now: () => number,
+    private readonly topicsAtOnce = TOPICS_AT_ONCE,
+  ) {}
 
   /** How long ago the oldest job has arrived that waits for a place, or that has only just got one. */
   get delayMs(): number {
@@ -74,14 +75,15 @@ export class TopicTurns {
       if (ageOf(turn) < REMEMBER_MS) break;
       this.#wereSlow.delete(topic);
     }
-    if (this.#slow.size >= MAX_SLOW_AGAIN) {
+    if (this.#slow.size >= this.topicsAtOnce) {
       for (const topic of this.#ready) if (this.#hasNoPlace(topic)) this.#failTasks(topic, SLOW_STORE);
     }
     this.#startNext();
   }
 
+  /** The topics that have been slow in the last minutes leave most places to those that have not. */
   #hasNoPlace(topic: string): boolean {
-    return this.#slow.size >= (this.#wereSlow.has(topic) ? MAX_SLOW_AGAIN : MAX_SLOW);
+    return this.#slow.size >= this.topicsAtOnce * (this.#wereSlow.has(topic) ? 1 : SLOW_PER_PLACE);
   }
 
   #failTasks(topic: string, answer: Answer): void {
@@ -92,7 +94,7 @@ export class TopicTurns {
 
   #startNext(): void {
     for (const topic of this.#ready) {
-      if (this.#running.size >= MAX_RUNNING) return;
+      if (this.#running.size >= this.topicsAtOnce) return;
       this.#ready.delete(topic);
       void this.#take(topic, this.#tasks.get(topic)?.shift() as Task);
     }

@@ -95,19 +95,15 @@ export class Backlogs<Data, Message extends MessageHashes> {
   }
 
   async #count(pair: Pair<Data, Message>): Promise<void> {
-    const { clock, store, slots, settings } = this.context;
+    const { clock, access, settings } = this.context;
     const { lag, seenAtMs } = pair;
     if (lag === undefined) return;
     this.#running.add(lag);
-    const outcome = await clock.call(
-      'backlog',
-      async () => {
-        const backlog = await slots.run(() => sumOf(store.topic(pair.topic.id.name), pair));
-        const ageMs = backlog?.oldestAtMs === undefined ? undefined : Math.max(0, settings.now() - backlog.oldestAtMs);
-        return { backlog, oldestMs: ageMs === undefined ? undefined : clock.elapsedMs - ageMs };
-      },
-      pair.place,
-    );
+    const outcome = await access.call('backlog', pair.place, 'background', async (topic) => {
+      const backlog = await sumOf(topic, pair);
+      const ageMs = backlog?.oldestAtMs === undefined ? undefined : Math.max(0, settings.now() - backlog.oldestAtMs);
+      return { backlog, oldestMs: ageMs === undefined ? undefined : clock.elapsedMs - ageMs };
+    });
     this.#running.delete(lag);
     this.#counts.set(lag, { atMs: clock.elapsedMs, seenAtMs, ...('value' in outcome && outcome.value) });
     if ('cause' in outcome) clock.report('callFailed', 'backlog has failed', { ...pair.place, ...outcome });

@@ -6,6 +6,7 @@
 import { OVERDUE_MS, TICK_MS } from '../../../modules/tasks/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import { layoutOf } from '../records.js';
+import type { TopicReads } from '../store.js';
 import { ByAge } from './by-age.js';
 import type { Catalog } from './catalog.js';
 import type { Context } from './context.js';
@@ -74,16 +75,17 @@ export class ChangePoller<Data, Message extends MessageHashes> {
 
   /** Polls outside the budget. */
   pollNow(name: string): void {
-    const { clock, slots } = this.context;
+    const { clock, access } = this.context;
     this.#inTurn.set(name, clock.elapsedMs);
     if (this.#isUnderWay(name)) return;
-    this.#running.set(name, clock.nowMs);
+    this.#running.set(name, Number.POSITIVE_INFINITY);
     clock.start(async () => {
       try {
         this.#waiting++;
-        await slots.run(() => {
+        await access.read(name, 'background', (reads) => {
           this.#waiting--;
-          return this.#poll(name);
+          this.#running.set(name, clock.nowMs);
+          return this.#poll(name, reads);
         });
         this.#setFailure(name, undefined);
       } catch (cause) {
@@ -165,12 +167,12 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     return 1 + sharedReads + loops * (1 + segments);
   }
 
-  async #poll(name: string): Promise<void> {
+  async #poll(name: string, reads: TopicReads<Data>): Promise<void> {
     const startMs = this.context.clock.elapsedMs;
-    const topic = await this.catalog.refresh(name);
+    const topic = await this.catalog.refresh(name, reads);
     if (topic === undefined) return;
     for (const pair of topic.pairs) pair.pollLoop();
     const parked = topic.pairs.filter((pair) => pair.needsPoll);
-    for (const [pair, news] of await findNews(this.context, topic, parked)) pair.takeNews(news, startMs);
+    for (const [pair, news] of await findNews(reads, topic, parked)) pair.takeNews(news, startMs);
   }
 }

@@ -3,8 +3,8 @@ import type { BatchFormat, Layout, RebatchBudget } from '../../send-queue/index.
 import type { ClusterClock } from '../clock.js';
 import type { ClusterSettings } from '../settings.js';
 import type { ClusterStore, TopicId } from '../store.js';
+import type { StoreAccess } from '../store-access.js';
 import type { Described } from '../wire/index.js';
-import type { StoreSlots } from './store-slots.js';
 
 /** Connects the topics to the members and to the layouts. Each function must be quick. */
 export interface TopicHooks {
@@ -21,13 +21,13 @@ export interface TopicHooks {
 
 export interface Context<Data, Message> {
   readonly clock: ClusterClock;
-  readonly store: ClusterStore<Data>;
+  /** Each call for a topic goes through `access`. */
+  readonly store: Pick<ClusterStore<Data>, 'listTopics' | 'changes'>;
+  readonly access: StoreAccess<Data>;
   readonly settings: ClusterSettings;
   readonly format: BatchFormat<Data, Message>;
   readonly budget: RebatchBudget | undefined;
   readonly hooks: TopicHooks;
-  /** For the calls of the store that many topics make at once. */
-  readonly slots: StoreSlots;
   /** True while the store cannot keep up with the copies in either direction. Work that can wait must then leave it to them. */
   isStoreBusy(): boolean;
   /** A loop has found that the store of this cluster was restored. */

@@ -12,11 +12,11 @@ export type Departure = 'deleted' | 'listed' | 'unlisted';
 
 export async function departureOf<Data, Message extends MessageHashes>(
   errand: Errand,
-  { store }: Context<Data, Message>,
+  { access }: Context<Data, Message>,
   catalog: Catalog<Data, Message>,
   name: string,
 ): Promise<Departure> {
-  const readTopic = () => errand.insist('facts', () => readFacts(store.topic(name)), { topic: name });
+  const readTopic = () => errand.insist('facts', () => access.read(name, 'urgent', readFacts), { topic: name });
   const before = await readTopic();
   if (!before.exists) return 'deleted';
   await errand.follow(catalog.listNow());

@@ -4,13 +4,14 @@ import { show } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import { batchOf, lifeIn, type SegmentRecord, textOf, withoutLife } from '../../send-queue/internal.js';
 import type { ReportFacts } from '../clock.js';
+import type { TopicReads } from '../store.js';
 import type { LifeCopy } from '../wire/index.js';
 import type { Context } from './context.js';
 import { hasBatch, readNext } from './looks.js';
 
 /** Reports the copy if the store has never had its batch. The watch of the loop covers each life that the progress knows. */
 export async function checkEarlierLife<Data, Message extends MessageHashes>(
-  { clock, store, slots, onSourceRestored }: Context<Data, Message>,
+  { clock, access, onSourceRestored }: Context<Data, Message>,
   place: ReportFacts & { readonly topic: string },
   records: readonly SegmentRecord[],
   copy: LifeCopy,
@@ -20,13 +21,12 @@ export async function checkEarlierLife<Data, Message extends MessageHashes>(
   if (record === undefined || knowsLife(record, life)) return;
   const { segmentId } = record.segment;
   const position = batchOf(parseSourcePosition(copy.position));
-  async function isLost(): Promise<boolean> {
-    const topic = store.topic(place.topic);
+  async function isLost(topic: TopicReads<Data>): Promise<boolean> {
     if (await hasBatch(topic, segmentId, position, life)) return false;
     const { deletedUpTo } = await readNext(topic, segmentId, undefined);
     return isAfter(position, later(deletedUpTo, record?.progress.startAfter));
   }
-  const outcome = await clock.call('the search for a lost life', () => slots.run(isLost), place);
+  const outcome = await access.call('the search for a lost life', place, 'background', isLost);
   if ('cause' in outcome) clock.report('callFailed', 'the search for a lost life has failed', { ...place, ...outcome });
   if (!('value' in outcome && outcome.value)) return;
   const found = `the peer has the batch ${textOf(position)} of the life ${show(life)}, which the source lacks`;

@@ -5,7 +5,7 @@ import type { Layout, MessageHashes } from '../../send-queue/index.js';
 import type { SegmentRecord } from '../../send-queue/internal.js';
 import { seenUpTo } from '../../send-queue/internal.js';
 import { layoutOf, ONE_BATCH } from '../records.js';
-import type { Context } from './context.js';
+import type { TopicReads } from '../store.js';
 import { readNext } from './looks.js';
 import type { Pair } from './pair.js';
 import type { News } from './sides.js';
@@ -16,7 +16,7 @@ const LOOKS = [ONE_BATCH, ONE_BATCH, { maxBatches: 32, maxBytes: 256 * 1024 }, O
 
 /** Call it after a read of the facts. Pairs with the same cursor share their reads. */
 export async function findNews<Data, Message extends MessageHashes>(
-  { store }: Context<Data, Message>,
+  reads: TopicReads<Data>,
   topic: Topic<Data, Message>,
   pairs: readonly Pair<Data, Message>[],
 ): Promise<Map<Pair<Data, Message>, News>> {
@@ -26,7 +26,7 @@ export async function findNews<Data, Message extends MessageHashes>(
   async function lookAfter(segmentId: number, cursor: SourcePosition | undefined): Promise<News> {
     let after = cursor;
     for (const limit of LOOKS) {
-      const { batches, deletedUpTo } = await readNext(store.topic(topic.id.name), segmentId, after, limit);
+      const { batches, deletedUpTo } = await readNext(reads, segmentId, after, limit);
       const own = batches.find(({ isCopy }) => isCopy !== true);
       if (own?.isCopy === false) topic.takeBatch(segmentId, own.position);
       if (own !== undefined || isAfter(deletedUpTo, cursor)) return 'work';

@@ -46,7 +46,7 @@ export class PairTurns<Data, Message extends MessageHashes> {
   #openedInRow = 0;
 
   constructor(
-    private readonly context: Pick<Context<Data, Message>, 'clock' | 'slots' | 'isStoreBusy'>,
+    private readonly context: Pick<Context<Data, Message>, 'clock' | 'access' | 'isStoreBusy'>,
     private readonly isRunning: () => boolean,
   ) {}
 
@@ -101,7 +101,7 @@ export class PairTurns<Data, Message extends MessageHashes> {
         await this.context.clock.pause();
         this.#openedInRow = 0;
       }
-      await this.context.slots.untilTurn();
+      await this.context.access.run('urgent', () => undefined);
       this.#isScheduled = false;
       this.#openLoops();
     });

@@ -9,7 +9,6 @@ import {
   type SegmentRecord,
   withSkippedBlockage,
 } from '../../send-queue/internal.js';
-import type { ReportFacts } from '../clock.js';
 import type { TopicPeerStatus } from '../peer-status.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
 import { type Drop, dropOf } from './drops.js';
@@ -67,7 +66,7 @@ export class Pair<Data, Message extends MessageHashes> {
     public seenAtMs: number,
   ) {}
 
-  get place(): ReportFacts {
+  get place(): { readonly topic: string; readonly peer: string } {
     return { topic: this.topic.id.name, peer: this.sender.name };
   }
 

@@ -11,7 +11,7 @@ import {
 } from '../../send-queue/internal.js';
 import { layoutOf } from '../records.js';
 import type { WaitOptions } from '../replication.js';
-import type { TopicId } from '../store.js';
+import type { TopicId, TopicReads } from '../store.js';
 import type { Catalog } from './catalog.js';
 import type { Context } from './context.js';
 import { departureOf, UNLISTED } from './departure.js';
@@ -66,7 +66,7 @@ export class WriteWait<Data, Message extends MessageHashes> {
     const reason = await this.#findDoubt(records);
     if (reason !== undefined) {
       // The reads can be the first sign of a new life, which a new loop must compare.
-      await errand.insist('facts', () => this.catalog.refresh(topic.id.name), { topic: topic.id.name });
+      await this.#refresh();
       if (topic.isGone || records.some(({ storeLife }) => storeLife !== topic.life)) return this.run(options);
       throw this.#error(reason);
     }
@@ -134,9 +134,16 @@ export class WriteWait<Data, Message extends MessageHashes> {
   }
 
   #hasBatch(position: SourcePosition, life?: string): Promise<boolean> {
-    const { topic, segmentId } = this.write;
-    const read = () => hasBatch(this.context.store.topic(topic.name), segmentId, position, life);
-    return this.errand.insist('read', read, { topic: topic.name });
+    return this.#read('read', (reads) => hasBatch(reads, this.write.segmentId, position, life));
+  }
+
+  #refresh(): Promise<Topic<Data, Message> | undefined> {
+    return this.#read('facts', (reads) => this.catalog.refresh(this.write.topic.name, reads));
+  }
+
+  #read<Value>(what: string, work: (reads: TopicReads<Data>) => Promise<Value>): Promise<Value> {
+    const { name } = this.write.topic;
+    return this.errand.insist(what, () => this.context.access.read(name, 'urgent', work), { topic: name });
   }
 
   async #findTopic(): Promise<Topic<Data, Message> | undefined> {
@@ -148,7 +155,7 @@ export class WriteWait<Data, Message extends MessageHashes> {
     // The write can be the first sign of a new life, in which the confirmed positions mean nothing.
     if (known?.id.generation === generation && known.life === write.life && hasSegment(known)) return known;
     if (!catalog.names.has(name)) await errand.follow(catalog.listNow());
-    const topic = await errand.insist('facts', () => catalog.refresh(name), { topic: name });
+    const topic = await this.#refresh();
     if (topic === undefined) return undefined;
     if (topic.id.generation !== generation) throw this.#error(DELETED);
     if (!hasSegment(topic)) throw this.#error(NO_SEGMENT);
