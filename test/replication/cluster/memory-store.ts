@@ -1,6 +1,13 @@
 import { comparePositions, type SourcePosition } from '../../../src/modules/dedup-keys/index.js';
 import type { Layout } from '../../../src/modules/layout/index.js';
-import type { ClusterStore, TopicId, TopicReads, TopicWork, TopicWrites } from '../../../src/replication/index.js';
+import type {
+  ClusterStore,
+  StoreChanges,
+  TopicId,
+  TopicReads,
+  TopicWork,
+  TopicWrites,
+} from '../../../src/replication/index.js';
 import { nextPosition, type Stamp, type StoredBatch } from '../../../src/replication/send-queue/index.js';
 
 export interface MemoryBatch<Data> extends StoredBatch<Data> {
@@ -46,11 +53,14 @@ export interface MemoryStoreOptions<Data> {
   readonly savesGenerations?: boolean;
   /** With true, the store names its life, and begins a new one at each `restore`. */
   readonly hasLives?: boolean;
+  /** With true, the store has `changes`. It names no more topics than it must. */
+  readonly namesChanges?: boolean;
   /** For `backlog` and the limit of a read. Default: the `length` of a batch, or 1. */
   readonly sizeOf?: (data: Data) => number;
 }
 
 let lives = 0;
+let histories = 0;
 
 /**
  * A correct store in memory. The functions for tests, such as `produce` and `delete`, take effect at once. A transaction that they
@@ -75,11 +85,18 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   readonly #locks = new Map<string, Promise<unknown>>();
   /** The topics whose open transaction has no conflict so far. */
   readonly #undisturbed = new Set<string>();
+  /** Differs between stores, and is new after each `restore`. */
+  #history = ++histories;
+  #changeCount = 0;
+  /** The number of the last change of each topic. A transaction gets its number when it commits. */
+  readonly #lastChanges = new Map<string, number>();
 
   readonly listGenerations?: () => Promise<readonly TopicId[]>;
+  readonly changes?: (since: string | undefined) => Promise<StoreChanges>;
 
   constructor(private readonly options: MemoryStoreOptions<Data> = {}) {
     this.beginLife();
+    if (options.namesChanges) this.changes = (since) => this.#call('changes', undefined, () => this.#changes(since));
     if (!options.savesGenerations) return;
     const all = () => Array.from(this.#topics, ([name, { generation }]) => ({ name, generation }));
     this.listGenerations = () => this.#call('listGenerations', undefined, all);
@@ -118,6 +135,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
     const topic = this.#existing(name);
     checkActive(topic, segmentId);
     this.#undisturbed.delete(name);
+    this.#noteChange(name);
     return this.#append(topic, segmentId, data, undefined, stamp);
   }
 
@@ -163,6 +181,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
     this.#topics = copyOf(topics);
     this.state = state;
     this.#undisturbed.clear();
+    this.#history = ++histories;
     this.beginLife();
   }
 
@@ -210,6 +229,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
       const isCommitted = await this.#call('commit', name, () => {
         if (!this.#undisturbed.delete(name)) return false;
         if (draft.topic === undefined) return true;
+        if (!haveSameFacts(stored, draft.topic)) this.#noteChange(name);
         this.#topics.set(name, draft.topic);
         for (const append of draft.appends) append(draft.topic);
         return true;
@@ -339,6 +359,21 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   #replace(name: string, topic: MemoryTopic<Data>): void {
     this.#topics.set(name, topic);
     this.#undisturbed.delete(name);
+    this.#noteChange(name);
+  }
+
+  #noteChange(name: string): void {
+    this.#lastChanges.set(name, ++this.#changeCount);
+  }
+
+  /** A new life changes the facts of all topics, so a token is valid for one life only. */
+  #changes(since: string | undefined): StoreChanges {
+    const prefix = `${this.#history}/${this.life ?? ''}/`;
+    const token = `${prefix}${this.#changeCount}`;
+    if (!since?.startsWith(prefix)) return { token, topics: undefined };
+    const count = Number(since.slice(prefix.length));
+    if (count === this.#changeCount) return { token, topics: [] };
+    return { token, topics: [...this.#lastChanges].filter(([, last]) => last > count).map(([name]) => name) };
   }
 }
 
@@ -354,6 +389,10 @@ function created<Data>(old: MemoryTopic<Data> | undefined, generation: number, l
 
 function factsOf<Data>(topic: MemoryTopic<Data> | undefined) {
   return topic && { exists: topic.exists, generation: topic.generation, layout: topic.layout };
+}
+
+function haveSameFacts<Data>(old: MemoryTopic<Data> | undefined, topic: MemoryTopic<Data>): boolean {
+  return old?.exists === topic.exists && old.generation === topic.generation && old.layout === topic.layout;
 }
 
 function checkActive<Data>({ layout }: MemoryTopic<Data>, segmentId: number): void {

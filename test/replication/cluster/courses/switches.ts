@@ -1,5 +1,14 @@
 /** The kinds of events and checks that a course can leave out, to narrow a failure down. */
-const EVENTS = ['lives', 'lifeless', 'clones', 'lateClocks', 'forgottenPeers', 'unwoken', 'unlisting'] as const;
+const EVENTS = [
+  'lives',
+  'lifeless',
+  'clones',
+  'lateClocks',
+  'forgottenPeers',
+  'unwoken',
+  'unlisting',
+  'changes',
+] as const;
 const CHECKS = ['health', 'lag', 'drops', 'holds'] as const;
 const SWITCHES = [...EVENTS, ...CHECKS];
 

@@ -27,6 +27,8 @@ export class World {
   readonly merged = new Set<string>();
   readonly story: string[] = [];
   readonly #startMs: number;
+  /** Chooses the stores that name their changes, without a draw from `dice`. */
+  readonly #changesDice: Dice;
 
   constructor(
     seed: number,
@@ -36,6 +38,7 @@ export class World {
     const { time } = this;
     const dice = new Dice(seed);
     this.dice = dice;
+    this.#changesDice = new Dice(seed + 2 ** 31);
     // A clock can be set back.
     time.nowMs = 100 * HOUR_MS;
     this.#startMs = time.nowMs;
@@ -47,7 +50,8 @@ export class World {
 
     this.hosts = CLUSTERS.map((name) => {
       const without = (['lastPosition', 'backlog'] as const).filter(() => dice.oneIn(2));
-      const site = new Site(name, time, dice, { without, keepsRecords: dice.oneIn(4) });
+      const namesChanges = this.#changesDice.oneIn(2) && this.isOn('changes');
+      const site = new Site(name, time, dice, { without, keepsRecords: dice.oneIn(4), namesChanges });
       site.isSlow = dice.oneIn(2);
       site.skewMs = dice.oneIn(2) ? 0 : dice.below(2 * HOUR_MS) - HOUR_MS;
       if (this.lives === 'always') site.beginLife();
@@ -95,7 +99,8 @@ export class World {
     const { time, dice, replicate, judge } = this;
     const host = new Host(site, { time, dice, replicate, listener: judge });
     const wakes = dice.pick(['always', 'always', 'always', 'sometimes', 'never'] as const);
-    if (this.isOn('unwoken')) host.wakes = wakes;
+    const reliesOnChanges = site.store.changes !== undefined && !this.#changesDice.oneIn(3);
+    if (this.isOn('unwoken')) host.wakes = reliesOnChanges ? 'never' : wakes;
     return host;
   }
 
