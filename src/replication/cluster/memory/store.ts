@@ -1,6 +1,7 @@
 /** The topics of a `MemoryBroker`. */
 import type { Now } from '../options.js';
-import type { ClusterStore, TopicReads } from '../store.js';
+import type { ClusterStore, StoreChanges, TopicReads } from '../store.js';
+import { type ChangeList, createChangeList } from './changes.js';
 import type { MemoryBatch } from './format.js';
 import { TopicInMemory } from './topic.js';
 
@@ -18,11 +19,13 @@ function newLife(now: Now): string {
 export class StoreInMemory implements ClusterStore<MemoryBatch> {
   readonly #topics = new Map<string, TopicInMemory>();
   readonly #life: string;
+  readonly #changes: ChangeList;
   #state: string | undefined;
   #lastTurn: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly now: Now) {
     this.#life = newLife(now);
+    this.#changes = createChangeList(this.#life);
   }
 
   /** The topic as its last transaction has left it. */
@@ -32,6 +35,10 @@ export class StoreInMemory implements ClusterStore<MemoryBatch> {
 
   async listTopics(): Promise<string[]> {
     return [...this.#topics.keys()].filter((name) => this.committed(name).layout !== undefined);
+  }
+
+  async changes(since: string | undefined): Promise<StoreChanges> {
+    return this.#changes.since(since);
   }
 
   topic(name: string): TopicReads<MemoryBatch> {
@@ -48,6 +55,7 @@ export class StoreInMemory implements ClusterStore<MemoryBatch> {
       const draft = this.committed(name).draft();
       const result = await work(draft);
       this.#topics.set(name, draft);
+      if (draft.isChanged) this.#changes.add(name);
       return result;
     });
     this.#lastTurn = turn.catch(() => undefined);

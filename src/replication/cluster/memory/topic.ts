@@ -13,6 +13,8 @@ interface Log {
 }
 
 export class TopicInMemory implements TopicWrites<MemoryBatch> {
+  /** True if this draft has got a batch of a local producer, or other facts. */
+  isChanged = false;
   #facts: TopicFacts = { exists: false, generation: 0 };
   #logs = new Map<number, Log>();
   #records = new Map<string, string>();
@@ -51,6 +53,7 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
       list.push({ position, data, isCopy, life, stamp: stampOf(data) });
     }
     this.#logs.set(segmentId, { list, length: list.length });
+    this.isChanged ||= !isCopy;
   }
 
   async facts(): Promise<TopicFacts> {
@@ -90,10 +93,12 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
 
   async createTopic(generation: number, layout: Layout | undefined): Promise<void> {
     this.#facts = { exists: true, generation, layout: layout ?? createLayout({ buckets: 1, nowMs: this.now() }) };
+    this.isChanged = true;
   }
 
   async saveLayout(layout: Layout): Promise<void> {
     this.#facts = { ...this.#facts, layout };
+    this.isChanged = true;
   }
 
   async deleteSegment(segmentId: number): Promise<void> {
