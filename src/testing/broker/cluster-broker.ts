@@ -1,5 +1,5 @@
 /** Presents a broker on `replicateCluster` to `testBroker`. The replication itself gives the backlog, and changes the layouts. */
-import { checkFunction, checkList, checkObject, IsthmusError, show } from '../../modules/errors.js';
+import { checkFunction, checkInteger, checkList, checkObject, IsthmusError, show } from '../../modules/errors.js';
 import { type Shape, shapeOf } from '../../modules/join-lattice/index.js';
 import { siblingBoundaries } from '../../modules/merge-rule/index.js';
 import { equalBoundaries } from '../../modules/ring/index.js';
@@ -88,6 +88,9 @@ function checkClusterBroker<Data>(broker: ClusterBroker<Data>): void {
   checkObject('the broker', broker);
   for (const name of ['replication', 'store'] as const) checkObject(`\`${name}\` of the broker`, broker[name]);
   if (broker.secondStore !== undefined) checkObject('`secondStore` of the broker', broker.secondStore);
+  const { changes, topicsAtOnce } = broker.store;
+  if (changes !== undefined) checkFunction('`changes` of the store', changes);
+  if (topicsAtOnce !== undefined) checkInteger('`topicsAtOnce` of the store', topicsAtOnce, 1);
   for (const name of ['createTopic', 'produce', 'consume'] as const) {
     checkFunction(`\`${name}\` of the broker`, broker[name]);
   }

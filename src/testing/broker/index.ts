@@ -39,7 +39,7 @@ const DUTIES: Readonly<Record<string, string>> = {
  * Registers the test of a whole broker in any format, with the loop of isthmus or with its own sender. Three clusters take writes,
  * change their layouts, prune and crash, while requests between them are lost, late and repeated. Each consumer must get each
  * message once, in the order of its key, and in its segment and bucket. No copy may travel on, and no backlog may stay. A failure
- * is shrunk to a few steps. If the store of a broker on `replicateCluster` names its life, the test checks that life too.
+ * is shrunk to a few steps. If the store of a broker on `replicateCluster` names its life or its changes, the test checks those too.
  *
  * `setup` creates the store of the named cluster, anew for each history. The tutorial's broker in memory needs just under a
  * minute. Give the test a timeout of five minutes, or more for a store on a server. Throws `invalidArgument` for invalid seeds.

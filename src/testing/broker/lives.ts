@@ -1,12 +1,12 @@
 /** Checks the life of a store through writes, crashes and restores. It refuses no needless change of life, because that loses nothing. */
-import { comparePositions, formatSourcePosition, type SourcePosition } from '../../modules/dedup-keys/index.js';
 import { show } from '../../modules/errors.js';
 import type { TopicReads } from '../../replication/index.js';
-import { layoutOf, readFacts } from '../../replication/internal.js';
+import { readFacts } from '../../replication/internal.js';
 import { BrokenInvariant } from '../histories/broken-invariant.js';
 import type { BrokerCluster } from './cluster.js';
 import { type Hook, KEYS } from './history.js';
 import type { BrokerStores } from './setup.js';
+import { localBatchesOf, withStores } from './store-reads.js';
 import type { BrokerWorld } from './world.js';
 
 type Life = string | undefined;
@@ -36,8 +36,6 @@ const RULES = {
   isKept: '`read` must return the life that was stored with the batch, and not the present one.',
   isShared: 'All processes and connections on one store must name the same life, so keep it in the store.',
 };
-
-const LIMIT = { maxBatches: 256, maxBytes: 1_000_000 };
 
 /**
  * Returns what the broker lacks for `checkLives`. Call it after a write, because a store may take its life with the first write. Call it
@@ -129,34 +127,10 @@ async function checkShared({ topic, first, second }: BrokerStores, when: string)
   }
 }
 
-function withStores<Result>(cluster: BrokerCluster, work: (stores: BrokerStores) => Promise<Result>): Promise<Result> {
-  const { stores } = cluster;
-  if (stores === undefined) throw new Error(`${cluster.name} is not open`);
-  return cluster.spared('store', () => work(stores));
-}
-
 async function look(stores: BrokerStores): Promise<Look> {
   const topic = stores.first.topic(stores.topic);
   const facts = await readFacts(topic);
-  const batches = new Map<string, Life>();
-  for (const segmentId of layoutOf(facts).segments.keys()) {
-    for await (const { position, isCopy, life } of batchesOf(topic, segmentId)) {
-      if (!isCopy) batches.set(`batch ${formatSourcePosition(position)} of segment ${segmentId}`, life ?? undefined);
-    }
-  }
-  return { life: facts.life, batches };
-}
-
-async function* batchesOf(topic: TopicReads<unknown>, segmentId: number) {
-  let after: SourcePosition | undefined;
-  for (;;) {
-    const { batches } = await topic.read(segmentId, after, LIMIT);
-    const last = batches.at(-1)?.position;
-    // A `read` that ignores `after` must not hang the test.
-    if (last === undefined || (after !== undefined && comparePositions(last, after) <= 0)) return;
-    yield* batches;
-    after = last;
-  }
+  return { life: facts.life, batches: await localBatchesOf(topic, facts) };
 }
 
 async function lifeOf(topic: TopicReads<unknown>): Promise<Life> {

@@ -2,6 +2,7 @@
 import { messageOf } from '../../modules/errors.js';
 import { isInvalidSetup, type Search, type Shrinking } from '../histories/search.js';
 import { check } from '../suite/index.js';
+import { checkChanges, surveyChanges } from './changes.js';
 import { historyOf } from './courses.js';
 import { CLUSTERS, type ClusterName, type Habits, type History, type Hook, KEYS, type Step } from './history.js';
 import { checkLives, surveyLives } from './lives.js';
@@ -25,9 +26,10 @@ const PROGRESS_STORED = { ticks: 10, tickMs: 250 };
 export async function searchOn(
   setup: BrokerFactory<object>,
 ): Promise<{ search: Search<History>; lacking: readonly Hook[] }> {
-  const habits = await survey(setup);
+  const { namesChanges, ...habits } = await survey(setup);
   const { lacking } = habits;
   if (!lacking.includes('life')) await tryLives(setup, habits);
+  if (namesChanges) await tryChanges(setup, habits);
   await tryLargeMessages(setup, habits);
   if (!lacking.includes('expire')) await tryHarmlessRetention(setup, habits);
   const search: Search<History> = {
@@ -76,13 +78,14 @@ async function inWorld<Result>(
 }
 
 /** Writes to each cluster without any fault, to learn the names of the broker's requests, its speed, and the missing hooks. */
-async function survey(setup: BrokerFactory<object>): Promise<Habits> {
+async function survey(setup: BrokerFactory<object>): Promise<Habits & { readonly namesChanges: boolean }> {
   const unknown = { requests: [], tickMs: TICK_MS.withOwnTimers, lacking: [] };
   const outcome = await inWorld(setup, unknown, false, async (world) => {
     const { pace, clusters } = world;
     const { east } = clusters;
     for (const cluster of CLUSTERS) await clusters[cluster].produce(KEYS);
     const lackingOfLives = await surveyLives(east);
+    const namesChanges = await surveyChanges(east);
     await world.catchUp();
 
     // Now the senders know their destinations, so most of the next requests carry copies.
@@ -95,6 +98,7 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits> {
     const { intercept } = east.setup;
     check(!intercept || pace.lastStatementMs !== undefined, 'the hook `intercept` does not report any statement');
     return {
+      namesChanges,
       requests: [...new Set(requests), ...carriers, ...carriers, ...carriers],
       tickMs: Math.max(leastMs, Math.ceil((pace.nowMs - startMs) / 4)),
       lacking: [
@@ -117,6 +121,12 @@ function lackingOfTopics(topics: BrokerTopics | undefined): Hook[] {
 /** A wrong life loses messages only together with a clone or a wrong clock, which no history has. So the test looks at the store itself. */
 async function tryLives(setup: BrokerFactory<object>, habits: Habits): Promise<void> {
   const outcome = await inWorld(setup, habits, false, checkLives);
+  if ('error' in outcome) throw outcome.error;
+}
+
+/** In a history, `wake` hides a change that the store leaves out. So the test calls `changes` itself. */
+async function tryChanges(setup: BrokerFactory<object>, habits: Habits): Promise<void> {
+  const outcome = await inWorld(setup, habits, false, checkChanges);
   if ('error' in outcome) throw outcome.error;
 }
 

@@ -83,7 +83,7 @@ export interface OpenBroker<Requests extends object> {
   close?(): unknown;
 }
 
-/** The store of a broker, in which the test checks the life. */
+/** The store of a broker, in which the test checks the life and `changes`. */
 export interface BrokerStores {
   /** The topic of `produce`. */
   readonly topic: string;

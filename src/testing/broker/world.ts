@@ -80,6 +80,11 @@ export class BrokerWorld {
     [this.pace, this.links, this.judge] = [pace, links, judge];
   }
 
+  /** How long a held statement waits. */
+  get heldMs(): number {
+    return HELD_PAUSES * this.usualMs;
+  }
+
   /** The names of the requests from one cluster to another one, in order. */
   requestsOf(from: ClusterName, to: ClusterName): readonly string[] {
     return this.links[from][to].names;
@@ -236,7 +241,7 @@ export class BrokerWorld {
       case 'crashWithin':
         return faults.crash(this.callOf(step.target), step.statements);
       case 'hold':
-        faults.hold(this.callOf(step.target), step.statements, HELD_PAUSES * this.usualMs);
+        faults.hold(this.callOf(step.target), step.statements, this.heldMs);
         // The next step must find a loop in the middle of its work.
         for (let i = 0; step.target === 'loops' && faults.isArmed && i < USUAL_TICKS; i++) await this.pace.tick();
     }
