@@ -162,7 +162,7 @@ const BUGS: [bug: string, variant: Variant, found: string, rule: string][] = [
     'if `since` is undefined',
   ],
   [
-    'throws if it cannot tell',
+    'throws for an unknown token',
     around(async (correct, since) => {
       const result = await correct();
       if (since !== undefined && result.topics === undefined) throw new Error('unknown token');
@@ -211,7 +211,7 @@ const CORRECT: [store: string, variant: Variant][] = [
     }),
   ],
   [
-    'cannot tell in two of three calls',
+    'returns no list in two of three calls',
     around(async (correct) => ({ ...(await correct()), ...(calls++ % 3 > 0 && { topics: undefined }) })),
   ],
   [
@@ -236,7 +236,7 @@ describe('testBroker', () => {
     expect(await verdictOnStore(variant)).toBe('accepted');
   });
 
-  it("passes the tutorial's store with a `changes` that can never tell", async () => {
+  it("passes the tutorial's store with a `changes` that never returns a list", async () => {
     const member = "changes: async () => ({ token: '', topics: undefined }),";
     const setup = await tutorial([
       'examples/tutorial/cluster-store.ts',

@@ -87,8 +87,8 @@ class ChangeChecks {
       await east.finishCalls();
     });
     await this.#checkChange(() => this.#write(KEYS));
-    if (east.topics?.delete === undefined) return;
     await this.#checkChange(() => this.#raiseGeneration());
+    if (east.topics?.delete === undefined) return;
     await this.#checkChange(() => east.deleteTopic(OTHER));
     await this.#checkChange(() => this.#raiseGeneration());
     await this.#checkChange(() => east.createTopic(OTHER));

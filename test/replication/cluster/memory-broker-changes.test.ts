@@ -46,7 +46,7 @@ describe('`changes` of a broker in memory', () => {
     expect(await changedIn(broker, token)).toEqual([]);
   });
 
-  it('the store cannot tell without a token, or for the token of another broker', async () => {
+  it('the store returns no list without a token, or for the token of another broker', async () => {
     const [broker, other] = [await brokerWith('orders'), await brokerWith('orders')];
     expect(await changedIn(broker, await tokenOf(broker))).toEqual([]);
     expect(await changedIn(broker, undefined)).toBeUndefined();

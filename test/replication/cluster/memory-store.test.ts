@@ -60,7 +60,7 @@ describe('the changes of the test store', () => {
     expect(await changedIn(store, token)).toEqual(['b']);
   });
 
-  it('the store cannot tell without a token, or for a token from before a restore, of another life or of its original', async () => {
+  it('the store returns no list without a token, or for a token from before a restore, of another life or of its original', async () => {
     const store = storeWithTopics();
     expect(await changedIn(store, undefined)).toBeUndefined();
     const first = await tokenOf(store);
