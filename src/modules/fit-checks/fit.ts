@@ -37,7 +37,7 @@ export function checkStamp(stamp: Stamp): void {
 }
 
 /** `cover` is the remote segment that gets all messages of the source segment, if there is one. */
-export function fitInto(cover: Segment | undefined, { min, max }: Stamp): Fit {
+export function fitInto(cover: Pick<Segment, 'segmentId' | 'entryBucketSplits'> | undefined, { min, max }: Stamp): Fit {
   if (cover === undefined) return { kind: 'rebatch', reason: 'segmentFit' };
   if (!isInOneBucket(cover.entryBucketSplits, min, max)) return { kind: 'rebatch', reason: 'bucketFit' };
   return { kind: 'verbatim', reason: 'fits', segmentId: cover.segmentId };

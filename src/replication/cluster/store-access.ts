@@ -21,7 +21,9 @@ const SILENCE_MS = 3_000;
 const URGENT_IN_ROW = 3;
 
 /** Known writes and the calls of the host are `urgent`. While such work waits, the `background` gets only a share. */
-export type Urgency = 'urgent' | 'background';
+export type Urgency = (typeof URGENCIES)[number];
+
+export const URGENCIES = ['urgent', 'background'] as const;
 
 export type LimitedStore<Data> = ClusterStore<Data> & { readonly topicsAtOnce: number };
 
@@ -37,7 +39,8 @@ interface Waiting {
 }
 
 export class StoreAccess<Data> {
-  readonly #limit: number;
+  /** The number of slots. */
+  readonly limit: number;
   readonly #running = new Set<Slot>();
   readonly #waiting = { urgent: new Fifo<Waiting>(), background: new Fifo<Waiting>() };
   /** The longest of the slots that have just ended. Work that needs no store ends at once, and says nothing about its speed. */
@@ -48,13 +51,14 @@ export class StoreAccess<Data> {
     private readonly store: ClusterStore<Data>,
     private readonly clock: ClusterClock,
   ) {
-    this.#limit = store.topicsAtOnce ?? TOPICS_AT_ONCE;
+    this.limit = store.topicsAtOnce ?? TOPICS_AT_ONCE;
   }
 
-  /** How long the first urgent work in the line has waited. */
+  /** How long the oldest work in the lines has waited. */
   get delayMs(): number {
     const { nowMs } = this.clock;
-    return nowMs - (this.#waiting.urgent.first?.sinceMs ?? nowMs);
+    const { urgent, background } = this.#waiting;
+    return nowMs - Math.min(urgent.first?.sinceMs ?? nowMs, background.first?.sinceMs ?? nowMs);
   }
 
   /** All reads of `work` share one slot, so `work` must not ask for another. After the end of the replication, no work starts. */
@@ -90,7 +94,7 @@ export class StoreAccess<Data> {
     const { store } = this;
     const { listGenerations } = store;
     return {
-      topicsAtOnce: this.#limit,
+      topicsAtOnce: this.limit,
       topic: (name) => this.#limitedReads(store.topic(name)),
       transaction: (name, work) => this.run('background', () => store.transaction(name, work)),
       listTopics: () => store.listTopics(),
@@ -153,7 +157,7 @@ export class StoreAccess<Data> {
   }
 
   #startWork(): void {
-    while (this.#running.size < this.#limit && !this.clock.isOver) {
+    while (this.#running.size < this.limit && !this.clock.isOver) {
       const next = this.#nextLine().shift();
       if (next === undefined) return;
       next.start();

@@ -1,7 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { createLayout } from '../../../src/modules/layout/index.js';
-import { findNews } from '../../../src/replication/cluster/topics/news.js';
-import { MemoryStore } from './memory-store.js';
 import { newStage } from './stage.js';
 
 describe('a quiet topic whose batch is written and deleted without wake', () => {
@@ -23,20 +20,18 @@ describe('a quiet topic whose batch is written and deleted without wake', () => 
     expect(east.codes()).toEqual(['trimmed']);
   });
 
-  // A pair with only copies gets a loop too, but that loop waits while the store is busy.
-  it('has work for a loop, also if the deleted batch lies between copies from another cluster', async () => {
-    const store = new MemoryStore<string>();
-    const layout = createLayout({ segments: 1, nowMs: 1 });
-    const topic = { id: store.create('t', layout), layout };
-    const appendCopy = () => store.transaction('t', (rows) => rows.append(0, ['copy'], 'north'));
-    const cursor = store.produce('t', 'old');
-    const pair = { records: [{ state: 'copying', segment: layout.segments.get(0), progress: { cursor } }] };
-    const news = async () => [...(await findNews(store.topic('t'), topic as never, [pair as never])).values()];
+  it('reports the loss of a batch between copies from another cluster, which the sender has passed without a loop', async () => {
+    const { east, pass } = newStage(['east', 'west']);
+    const appendCopy = () => east.store.transaction('t', (topic) => topic.append(0, ['copy'], 'north'));
+    east.create('t');
+    east.start();
+    east.produce('t', 'old');
     await appendCopy();
-    expect(await news()).toEqual(['copies']);
+    await pass(200_000);
+    east.store.trim('t', east.store.produce('t', 'lost'));
+    await appendCopy();
+    await pass(10_000);
 
-    store.trim('t', store.produce('t', 'lost'));
-    await appendCopy();
-    expect(await news()).toEqual(['work']);
+    expect(east.codes()).toEqual(['trimmed']);
   });
 });

@@ -4,7 +4,7 @@ import type { DescribedSource } from '../../send-queue/index.js';
 import { REQUESTS_IN_FLIGHT, RoundTrip } from '../../send-queue/internal.js';
 import type { ClusterRequest, ClusterResponse } from '../options.js';
 import type { TopicId } from '../store.js';
-import type { Creation, Described, Exchanged, Failed, Job, Listed, ListJob, Refusal } from '../wire/index.js';
+import type { Changed, Creation, Described, Exchanged, Failed, Job, Listed, ListJob, Refusal } from '../wire/index.js';
 import { ByteRate } from './byte-rate.js';
 import { type Carrier, type DestinationEvents, describeJob, LinkDestination, WITHDRAWN } from './destination.js';
 import { Gate } from './gate.js';
@@ -84,6 +84,10 @@ export class PeerLink<Data> {
 
   listGenerations(page: Omit<ListJob, 'kind'>): Promise<Listed | Failed> {
     return this.#ask(this.#checks, { kind: 'listGenerations', ...page });
+  }
+
+  changes(since: string | undefined): Promise<Changed | Failed> {
+    return this.#ask(this.#checks, { kind: 'changes', since });
   }
 
   /** Starts no more requests, not even probes. Jobs wait. */

@@ -1,6 +1,6 @@
 /** Stores the copies of one job in one transaction. */
 
-import { later, parseSourcePosition } from '../../../modules/entry/index.js';
+import { isAfter, later, parseSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
 import { refuseArgument } from '../../../modules/errors.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
 import { lifeIn, textOf } from '../../send-queue/internal.js';
@@ -58,9 +58,20 @@ export async function storeCopies<Data>(
     const repeated = checked.runs.filter(({ index }) => answers[index] === 'duplicate' || answers[index] === 'partial');
     const keys = new Set(repeated.map(({ segmentId }) => windowKey(segmentId, producer)));
     const lastCopies = Array.from(keys, (key) => lastCopyIn(windows.get(key), producer));
-    const lastCopy = textOf(lastCopies.reduce(later, undefined));
+    const lastCopy = textOf([...lastCopies, unnamedCopyIn(job, windows)].reduce(later));
     return { type: 'stored', answers, rejected: rejection?.rejected, lastCopy, earlierLife };
   });
+}
+
+/** A sender without a loop has not asked for the windows. The copy of a second store would be hidden by its own next copy. */
+function unnamedCopyIn(
+  { request: { producer }, runs: [run] }: StoreJob,
+  windows: ReadonlyMap<string, DedupSnapshot | undefined>,
+): SourcePosition | undefined {
+  if (run === undefined || run.count === 0) return undefined;
+  const last = lastCopyIn(windows.get(windowKey(run.segmentId, producer)), producer);
+  const { previous } = run.offer;
+  return isAfter(last, typeof previous === 'string' ? parseSourcePosition(previous) : undefined) ? last : undefined;
 }
 
 function batchesBySegment<Data>(runs: readonly LoadedRun<Data>[]): Map<number, Data[]> {

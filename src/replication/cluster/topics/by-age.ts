@@ -19,6 +19,10 @@ export class ByAge<Member> {
     return this.#oldest;
   }
 
+  get size(): number {
+    return this.#links.size;
+  }
+
   timeOf(member: Member): number | undefined {
     return this.#links.get(member)?.atMs;
   }

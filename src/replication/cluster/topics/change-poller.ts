@@ -1,53 +1,63 @@
 /**
- * Finds the changes for which the host has not called `wake`. It has a budget, so it visits few topics at each tick, and many in turn:
- * first the topic whose last look is the oldest.
+ * Decides when a topic gets a poll: at once if the store has named it, or if a release is due. The other topics take turns within a
+ * budget, first the topic whose last look is the oldest. If the store names its changes, those turns are only a safety net.
  */
 
 import { OVERDUE_MS, TICK_MS } from '../../../modules/tasks/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import { layoutOf } from '../records.js';
-import type { TopicReads } from '../store.js';
+import type { Urgency } from '../store-access.js';
 import { ByAge } from './by-age.js';
 import type { Catalog } from './catalog.js';
+import { ChangeList } from './change-list.js';
 import type { Context } from './context.js';
-import { findNews } from './news.js';
+import { pollTopic } from './poll.js';
 import type { Topic } from './topic.js';
 
 const CALLS_PER_TICK = 7;
 /** With many topics, the polls of several ticks run together, because a process that wakes up is slow. A busy store gets those of one. */
 const JOINED = { fromTopics: 500, ticks: 5 };
-/** The topics that are polled out of turn leave this much of the budget to the others. */
+/** The polls out of turn leave this much of the budget to the others. */
 const CALLS_IN_TURN = 3;
-/** The next polls wait so long for the earlier ones, so that a poll that hangs holds up no other topic. */
-const PATIENCE_MS = 1_000;
-/** A topic for which the host calls `wake` needs its polls only as a safety net. */
-const WOKEN_EVERY_MS = 1_000;
+/** A poll that hangs holds up the next polls for so long. A topic for which the host calls `wake` also needs a poll only this often. */
+const SECOND_MS = 1_000;
+/** One topic in this time shows a store whose list leaves changes out. */
+const SAFETY_NET_MS = 5_000;
+
+interface Poll {
+  /** Undefined while it waits for a slot. */
+  sinceMs: number | undefined;
+  /** Set if a reason for a poll has come after its start. */
+  next: Urgency | undefined;
+}
 
 export class ChangePoller<Data, Message extends MessageHashes> {
-  /** Each name, by the elapsed time of its last poll, or of a later look of its loops. */
+  readonly list: ChangeList;
+  /** Each name, by the elapsed time of its last poll, or of a later look of its pairs. */
   readonly #inTurn = new ByAge<string>();
   readonly #outOfTurn = new Set<string>();
-  /** The start of each poll under way. */
-  readonly #running = new Map<string, number>();
+  /** The names that can have changed since the start of their last complete poll. Each change replaces the value. */
+  readonly #changed = new Map<string, object>();
+  readonly #running = new Map<string, Poll>();
   readonly #failures = new Map<string, string>();
   readonly #woken = new WeakSet<Topic<Data, Message>>();
-  /** It is negative after a topic with many segments. */
+  /** It is negative after expensive polls. */
   #calls = 0;
-  /** The polls that wait for a slot. */
-  #waiting = 0;
 
   constructor(
     private readonly context: Context<Data, Message>,
     private readonly catalog: Catalog<Data, Message>,
-  ) {}
+  ) {
+    this.list = new ChangeList(context.store, context.clock, (names) => this.#takeChanges(names));
+  }
 
-  /** The report of a topic whose last poll has failed. */
+  /** The report of the list, or of a topic whose last poll has failed. */
   get failure(): string | undefined {
     for (const [name, failure] of this.#failures) {
       if (this.catalog.names.has(name)) return failure;
       this.#failures.delete(name);
     }
-    return undefined;
+    return this.list.failure;
   }
 
   /** True while a new topic cannot be read. It has no pair that could show that. */
@@ -59,95 +69,113 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     return this.#failures.get(name);
   }
 
+  /** True if the pairs of this topic know each change from before `list.seenAtMs`. */
+  isUnchanged(name: string): boolean {
+    return this.list.isWorking && !this.#changed.has(name);
+  }
+
   takeWake(topic: Topic<Data, Message>): void {
     this.#woken.add(topic);
   }
 
   /** A topic whose pairs have all been seen since its last poll goes back in the line. */
   takeSeen(name: string): void {
-    const pairs = this.catalog.get(name)?.pairs.filter((pair) => pair.isOpen || pair.needsPoll) ?? [];
+    const pairs = this.catalog.get(name)?.pairs.filter((pair) => pair.turn !== undefined || pair.needsPoll) ?? [];
     if (pairs.length > 0) this.#inTurn.advance(name, Math.min(...pairs.map((pair) => pair.seenAtMs)));
   }
 
+  /** Polls within the budget, before the topics in turn. */
   pollSoon(name: string): void {
     this.#outOfTurn.add(name);
   }
 
+  /** Polls at once, in the place of a topic in turn. */
+  pollInstead(name: string): void {
+    if (!this.#running.has(name)) this.#calls -= this.#callsFor(name);
+    this.pollNow(name, 'background');
+  }
+
   /** Polls outside the budget. */
-  pollNow(name: string): void {
-    const { clock, access } = this.context;
+  pollNow(name: string, urgency: Urgency): void {
+    const { clock } = this.context;
     this.#inTurn.set(name, clock.elapsedMs);
-    if (this.#isUnderWay(name)) return;
-    this.#running.set(name, Number.POSITIVE_INFINITY);
-    clock.start(async () => {
-      try {
-        this.#waiting++;
-        await access.read(name, 'background', (reads) => {
-          this.#waiting--;
-          this.#running.set(name, clock.nowMs);
-          return this.#poll(name, reads);
-        });
-        this.#setFailure(name, undefined);
-      } catch (cause) {
-        this.#setFailure(name, clock.report('callFailed', 'a poll has failed', { topic: name, cause }).message);
-        this.pollSoon(name);
-      }
-      this.#running.delete(name);
-    });
+    const running = this.#underWay(name);
+    if (running === undefined) clock.start(() => this.#poll(name, urgency));
+    else if (running.sinceMs !== undefined && running.next !== 'urgent') running.next = urgency;
   }
 
   tick(): void {
     const { clock, isStoreBusy } = this.context;
+    this.list.tick();
     this.#reportOverdue();
     const isBusy = isStoreBusy();
     const ticks = isBusy || this.catalog.names.size >= JOINED.fromTopics ? JOINED.ticks : 1;
-    if (clock.nowMs % (ticks * TICK_MS) !== 0 || this.#waiting > 0 || this.#isPolling) return;
+    if (clock.nowMs % (ticks * TICK_MS) !== 0 || this.#isPolling) return;
     const shares = isBusy ? 1 : ticks;
-    this.#calls = Math.min(0, this.#calls) + shares * CALLS_PER_TICK;
+    const mostDebt = (CALLS_PER_TICK * SECOND_MS) / TICK_MS;
+    this.#calls = Math.max(-mostDebt, Math.min(0, this.#calls)) + shares * CALLS_PER_TICK;
+    const reserved = shares * CALLS_IN_TURN;
     for (const name of this.#outOfTurn) {
-      if (this.#calls <= shares * CALLS_IN_TURN) break;
       this.#outOfTurn.delete(name);
-      this.#calls -= this.#callsFor(name);
-      this.pollNow(name);
+      this.pollInstead(name);
+      if (this.#calls <= reserved) break;
     }
-    for (const name of this.#takeTurns()) this.pollNow(name);
+    const withList = Number(clock.nowMs % SAFETY_NET_MS === 0);
+    for (const name of this.#turnsFor(this.list.isWorking ? withList : Math.max(reserved, this.#calls)))
+      this.pollInstead(name);
   }
 
   get #isPolling(): boolean {
     const { nowMs } = this.context.clock;
-    for (const sinceMs of this.#running.values()) if (nowMs - sinceMs < PATIENCE_MS) return true;
-    return false;
+    return this.#running.values().some(({ sinceMs = nowMs }) => nowMs - sinceMs < SECOND_MS);
   }
 
-  /** Spends the rest of the budget, and returns the names to poll. */
-  #takeTurns(): string[] {
+  #turnsFor(calls: number): string[] {
     const { elapsedMs } = this.context.clock;
     const names: string[] = [];
+    let left = calls;
     for (const { member: name, atMs } of this.#inTurn) {
-      if (this.#calls <= 0) break;
+      if (left <= 0) break;
       const topic = this.catalog.get(name);
-      const canWait = topic !== undefined && this.#woken.has(topic) && elapsedMs + TICK_MS - atMs <= WOKEN_EVERY_MS;
+      const canWait = topic !== undefined && this.#woken.has(topic) && elapsedMs + TICK_MS - atMs <= SECOND_MS;
       if (!this.catalog.names.has(name)) this.#inTurn.delete(name);
-      else if (!canWait && !this.#isUnderWay(name)) {
-        this.#calls -= this.#callsFor(name);
+      else if (!canWait && this.#underWay(name) === undefined) {
+        left -= this.#callsFor(name);
         names.push(name);
       }
     }
     return names;
   }
 
+  #takeChanges(names: readonly string[] | undefined): void {
+    const { catalog } = this;
+    for (const name of names ?? catalog.names) {
+      if (!catalog.names.has(name)) {
+        catalog.listSoon();
+        continue;
+      }
+      const isNew = !this.#changed.has(name);
+      this.#changed.set(name, {});
+      if (isNew) for (const pair of catalog.get(name)?.pairs ?? []) pair.update();
+      if (names === undefined) this.pollSoon(name);
+      else this.pollNow(name, 'urgent');
+    }
+  }
+
   /** An overdue poll does not count, so that another one follows it. */
-  #isUnderWay(name: string): boolean {
-    const sinceMs = this.#running.get(name);
-    return sinceMs !== undefined && this.context.clock.nowMs - sinceMs < OVERDUE_MS;
+  #underWay(name: string): Poll | undefined {
+    const { nowMs } = this.context.clock;
+    const poll = this.#running.get(name);
+    return nowMs - (poll?.sinceMs ?? nowMs) < OVERDUE_MS ? poll : undefined;
   }
 
   #reportOverdue(): void {
     const { clock } = this.context;
-    for (const [name, sinceMs] of this.#running) {
-      if (clock.nowMs - sinceMs !== OVERDUE_MS) continue;
+    for (const [name, { sinceMs }] of this.#running) {
+      if (sinceMs !== clock.nowMs - OVERDUE_MS) continue;
       const problem = `a poll has not answered for ${OVERDUE_MS / 1000} s`;
       this.#setFailure(name, clock.report('callOverdue', problem, { topic: name }).message);
+      this.pollSoon(name);
     }
   }
 
@@ -157,22 +185,45 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     this.catalog.get(name)?.setUnreadable(failure !== undefined);
   }
 
-  /** The pairs without a loop share their reads. Each open loop reads the layout and the segments by itself. */
+  /** The calls of a poll that finds nothing. The pairs without a loop share their reads, and each loop reads by itself. */
   #callsFor(name: string): number {
     const topic = this.catalog.get(name);
     if (topic === undefined) return 1;
     const segments = layoutOf({ ...topic.id, layout: topic.layout }).active.length;
-    const loops = topic.pairs.filter((pair) => pair.isOpen).length;
+    const loops = topic.pairs.filter((pair) => pair.open !== undefined).length;
     const sharedReads = loops > 0 && loops === topic.pairs.length ? 0 : segments;
     return 1 + sharedReads + loops * (1 + segments);
   }
 
-  async #poll(name: string, reads: TopicReads<Data>): Promise<void> {
-    const startMs = this.context.clock.elapsedMs;
-    const topic = await this.catalog.refresh(name, reads);
-    if (topic === undefined) return;
-    for (const pair of topic.pairs) pair.pollLoop();
-    const parked = topic.pairs.filter((pair) => pair.needsPoll);
-    for (const [pair, news] of await findNews(reads, topic, parked)) pair.takeNews(news, startMs);
+  async #poll(name: string, urgency: Urgency): Promise<void> {
+    const { context, catalog } = this;
+    const { clock } = context;
+    const poll: Poll = { sinceMs: undefined, next: undefined };
+    this.#running.set(name, poll);
+    try {
+      await context.access.run(urgency, async (store) => {
+        poll.sinceMs = clock.nowMs;
+        this.#outOfTurn.delete(name);
+        const change = this.#changed.get(name);
+        const { reads, hasEnded } = await pollTopic(context, catalog, {
+          store,
+          name,
+          hasChanged: change !== undefined,
+        });
+        this.#calls -= Math.max(0, 1 + reads - this.#callsFor(name));
+        if (!hasEnded) poll.next ??= 'background';
+        else if (change !== undefined && change === this.#changed.get(name)) this.#changed.delete(name);
+      });
+      this.#setFailure(name, undefined);
+      for (const pair of catalog.get(name)?.pairs ?? []) pair.update();
+    } catch (cause) {
+      this.#setFailure(name, clock.report('callFailed', 'a poll has failed', { topic: name, cause }).message);
+      poll.next = undefined;
+      this.pollSoon(name);
+    }
+    // A store that answers without I/O would block the process for a whole row of copies.
+    if (poll.next === 'background') await clock.pause();
+    if (this.#running.get(name) === poll) this.#running.delete(name);
+    if (poll.next !== undefined) this.pollNow(name, poll.next);
   }
 }

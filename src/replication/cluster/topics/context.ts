@@ -1,5 +1,6 @@
 /** What all topics and peers of a replication share. */
 import type { BatchFormat, Layout, RebatchBudget } from '../../send-queue/index.js';
+import type { ReadHabit } from '../../send-queue/internal.js';
 import type { ClusterClock } from '../clock.js';
 import type { ClusterSettings } from '../settings.js';
 import type { ClusterStore, TopicId } from '../store.js';
@@ -19,6 +20,16 @@ export interface TopicHooks {
   onDescribed(topic: TopicId, layout: Layout | undefined, peer: string, described: Described): void;
 }
 
+/** The polls of all topics, as a pair needs them. */
+export interface Polls {
+  /** The elapsed time up to which the store has named its changes. */
+  readonly list: { readonly seenAtMs: number };
+  isUnchanged(topic: string): boolean;
+  pollInstead(topic: string): void;
+  /** A pair of this topic has got a later `seenAtMs`. */
+  takeSeen(topic: string): void;
+}
+
 export interface Context<Data, Message> {
   readonly clock: ClusterClock;
   /** Each call for a topic goes through `access`. */
@@ -28,10 +39,10 @@ export interface Context<Data, Message> {
   readonly format: BatchFormat<Data, Message>;
   readonly budget: RebatchBudget | undefined;
   readonly hooks: TopicHooks;
+  readonly readHabit: ReadHabit;
+  readonly polls: Polls;
   /** True while the store cannot keep up with the copies in either direction. Work that can wait must then leave it to them. */
   isStoreBusy(): boolean;
   /** A loop has found that the store of this cluster was restored. */
   onSourceRestored(): void;
-  /** A pair of this topic has got a later `seenAtMs`. */
-  onSeen(topic: string): void;
 }

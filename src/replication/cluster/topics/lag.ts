@@ -28,6 +28,8 @@ export interface Span {
   ends: Ends | 'open' | 'unknown';
   /** Its ends include each write from before this time, also those that are not known. */
   closedAtMs?: number;
+  /** The segments of its writes. Undefined if a write can be in any segment. */
+  segmentIds: Set<number> | undefined;
   isConfirmed: boolean;
 }
 
@@ -41,12 +43,36 @@ export class Lag {
     return this.#spans[0]?.sinceMs;
   }
 
-  takeWrite(nowMs: number): Span {
-    const last = this.#spans.at(-1);
-    if (last?.ends === 'open') return last;
-    const span: Span = { sinceMs: nowMs, ends: 'open', isConfirmed: false };
-    this.#spans.push(span);
+  /** The segments of all unconfirmed writes. Undefined if a write can be in any segment. */
+  get segmentIds(): ReadonlySet<number> | undefined {
+    let all = new Set<number>();
+    for (const { segmentIds } of this.#spans) {
+      if (segmentIds === undefined) return undefined;
+      all = all.union(segmentIds);
+    }
+    return all;
+  }
+
+  takeWrite(nowMs: number, segmentId?: number): Span {
+    let span = this.#spans.at(-1);
+    if (span?.ends !== 'open') {
+      span = { sinceMs: nowMs, ends: 'open', segmentIds: new Set(), isConfirmed: false };
+      this.#spans.push(span);
+    }
+    if (segmentId === undefined) span.segmentIds = undefined;
+    else span.segmentIds?.add(segmentId);
     return span;
+  }
+
+  /** Returns the span with each write so far. Call it before reads that go to the end of its segments, and give it to `confirmUpTo`. */
+  closeForReads(): Span | undefined {
+    const last = this.#spans.at(-1);
+    if (last?.ends === 'open') last.ends = 'unknown';
+    return last;
+  }
+
+  confirmUpTo(span: Span): void {
+    this.#confirmFirst(this.#spans.indexOf(span) + 1);
   }
 
   /** Returns the span whose ends should be read now. Give the result to `takeEnds`. */

@@ -24,7 +24,7 @@ export interface SenderStatus extends Omit<PeerStatus, 'skippedBatches' | 'losse
 
 export class PairTally<Data, Message extends MessageHashes> {
   readonly lagging = new Set<Pair<Data, Message>>();
-  /** All other pairs, by their last look. */
+  /** The other pairs by their last look, apart from those that follow the list of changes. */
   readonly quiet = new ByAge<Pair<Data, Message>>();
   readonly unreadable = new Set<Pair<Data, Message>>();
   readonly #failing = new Set<Pair<Data, Message>>();
@@ -45,6 +45,10 @@ export class PairTally<Data, Message extends MessageHashes> {
     return [this.lagging, this.#failing, ...Object.values(this.#byState)].flatMap((pairs) => [...pairs]);
   }
 
+  get followsList(): boolean {
+    return this.pairs.size > this.lagging.size + this.quiet.size;
+  }
+
   /** True if the peer has dropped batches, whose age and number are unknown. */
   get hasDrops(): boolean {
     const { blocked, waiting, paused } = this.#byState;
@@ -54,7 +58,7 @@ export class PairTally<Data, Message extends MessageHashes> {
   take(pair: Pair<Data, Message>): void {
     const { state } = pair;
     include(this.lagging, pair, pair.lag !== undefined);
-    if (pair.lag !== undefined) this.quiet.delete(pair);
+    if (pair.lag !== undefined || pair.followsList) this.quiet.delete(pair);
     else if (this.quiet.timeOf(pair) !== pair.seenAtMs) this.quiet.set(pair, pair.seenAtMs);
     include(this.unreadable, pair, pair.isUnreadable);
     include(this.#failing, pair, pair.failure !== undefined && state !== 'paused');

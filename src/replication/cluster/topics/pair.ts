@@ -1,20 +1,21 @@
-/** One topic for one peer. It has a loop only while there is work, and otherwise the records of its last loop. */
+/** One topic for one peer: a small record. It has a loop only while it has a backlog, or needs more care than a direct send has. */
 
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes, Segment } from '../../send-queue/index.js';
-import {
-  type BatchBlockage,
-  nextDueMs,
-  recordIn,
-  type SegmentRecord,
-  withSkippedBlockage,
-} from '../../send-queue/internal.js';
+import { type BatchBlockage, recordIn, type SegmentRecord, withCheck } from '../../send-queue/internal.js';
+import { assert } from '../assert.js';
 import type { TopicPeerStatus } from '../peer-status.js';
+import { layoutOf } from '../records.js';
+import type { Urgency } from '../store-access.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
+import { DirectSend } from './direct-send.js';
 import { type Drop, dropOf } from './drops.js';
 import { Lag, type Span } from './lag.js';
+import type { News } from './look.js';
 import { OpenLoop } from './open-loop.js';
-import { type News, type PeerSide, type TopicSide, URGENCIES, type Urgency } from './sides.js';
+import { checkedStep, PARKED, type PairState, reliesOnRecords } from './pair-state.js';
+import { dueTimesOf, isFirstLayout, recordsToSend } from './pair-work.js';
+import type { PeerSide, TopicSide } from './sides.js';
 import type { ProgressOwner } from './stored-progress.js';
 
 const NO_RECORDS: readonly SegmentRecord[] = [];
@@ -24,47 +25,52 @@ const RETRY_AFTER_CRASH_MS = 5_000;
 interface Keepers<Member> {
   readonly turns: {
     queue(pair: Member, urgency: Urgency | undefined): void;
-    setAlarm(pair: Member, atMs: number | undefined): void;
-    takeStart(pair: Member): void;
-    takeClosed(pair: Member): void;
+    setAlarm(pair: Member, atMs: number): void;
+    takeEnd(pair: Member): void;
     isPlaceWanted(pair: Member): boolean;
   };
-  readonly checker: Record<'takeRecent' | 'takeIntact' | 'takeRestore', (pair: Member) => void>;
+  readonly checker: Record<'takeRecent' | 'takeIntact' | 'takeRestore' | 'checkSoon', (pair: Member) => void>;
   readonly tally: { take(pair: Member): void; takePins(pair: Member): void };
   remove(pair: Member): void;
 }
 
 export class Pair<Data, Message extends MessageHashes> {
-  /** As of the end of the last loop. The list is replaced, and never changed. */
+  /** In the order of the segment ids, and empty before the first comparison. The list is replaced, and never changed. */
   records = NO_RECORDS;
   /** Undefined if the peer has each write that is known. */
   lag: Lag | undefined;
-  /** A check has missed copies. Nothing is deletable until a later check of a loop, which compares the object. */
+  /** A check has missed copies. Nothing is deletable until a later check of a loop, which compares the object. It needs a loop. */
   doubt: object | undefined;
-  /** Why the topic waits for the peer. */
+  /** Why the topic waits for the peer. The pair is `queued` meanwhile, and has a doubt. */
   refusal: string | undefined;
   /** The report, while calls for this pair fail. */
   failure: string | undefined;
-  isClosed = false;
+  /** Rises whenever the records may have gone back. A result that was asked for in an earlier epoch says nothing about them. */
+  epoch = 0;
+  /** True while the list of changes stands for its looks. The pair is then `parked`, and has no lag. */
+  followsList = false;
   /** Each of them is called after each change. */
   watchers: Set<() => void> | undefined;
-  #open: OpenLoop<Data, Message> | undefined;
-  /** Why the pair needs a loop that it does not have. */
-  #need: Urgency | undefined;
+  #state: PairState<Data, Message> = { type: 'queued', urgency: 'background', needsLoop: false };
   #hasStarted = false;
-  /** The operations that change its stored progress now. */
+  /** The operations that change its stored progress now. The pair is `queued` meanwhile. */
   #holds = 0;
 
   /**
    * `isOld` says that the writes of the topic can have any age, so the lag is unknown until the peer has those writes. A look has shown that
-   * the peer has each write from before `seenAtMs`, which is an elapsed time.
+   * the peer has each write from before `lookedAtMs`, which is an elapsed time.
    */
   constructor(
     readonly topic: TopicSide & { pairs: readonly Pair<Data, Message>[] },
     readonly sender: PeerSide<Data, Message> & Keepers<Pair<Data, Message>>,
     private isOld: boolean,
-    public seenAtMs: number,
+    private lookedAtMs: number,
   ) {}
+
+  /** The peer has each write from before this elapsed time. */
+  get seenAtMs(): number {
+    return this.followsList ? Math.max(this.lookedAtMs, this.sender.context.polls.list.seenAtMs) : this.lookedAtMs;
+  }
 
   get place(): { readonly topic: string; readonly peer: string } {
     return { topic: this.topic.id.name, peer: this.sender.name };
@@ -78,12 +84,29 @@ export class Pair<Data, Message extends MessageHashes> {
     return this.sender.context.settings.createTopics ? creationOf(this.topic.layout) : undefined;
   }
 
-  get open(): OpenLoop<Data, Message> | undefined {
-    return this.#open;
+  get turn(): DirectSend<Data, Message> | OpenLoop<Data, Message> | undefined {
+    return 'turn' in this.#state ? this.#state.turn : undefined;
   }
 
-  get isOpen(): boolean {
-    return this.#open !== undefined;
+  get open(): OpenLoop<Data, Message> | undefined {
+    return this.#state.type === 'looping' ? this.#state.turn : undefined;
+  }
+
+  get urgency(): Urgency {
+    return 'urgency' in this.#state ? this.#state.urgency : 'background';
+  }
+
+  get isClosed(): boolean {
+    return this.#state.type === 'closed';
+  }
+
+  get isParked(): boolean {
+    return this.#state.type === 'parked';
+  }
+
+  /** True if no loop is open or needed, so that a check can compare the records with the peer. */
+  get reliesOnRecords(): boolean {
+    return reliesOnRecords(this.#state) && this.records.length > 0;
   }
 
   get isPaused(): boolean {
@@ -99,12 +122,7 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   get isUnreadable(): boolean {
-    return this.topic.isUnreadable || this.#open?.sight.isBlind === true;
-  }
-
-  /** True if the records are all that is known about the writes of the topic. The loop for spare work can be long in coming. */
-  get isParked(): boolean {
-    return !this.isOpen && (this.#need ?? 'spare') === 'spare' && this.refusal === undefined && !this.isClosed;
+    return this.topic.isUnreadable || this.open?.sight.isBlind === true;
   }
 
   /** False during a pause or an outage, in which the pair gets no loop. */
@@ -128,17 +146,17 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   get blockages(): readonly BatchBlockage[] {
-    return this.#open?.loop.blockages ?? this.records.flatMap(({ troubles }) => troubles?.blockage ?? []);
+    return this.open?.loop.blockages ?? this.records.flatMap(({ troubles }) => troubles?.blockage ?? []);
   }
 
   get drops(): Drop[] {
-    const loop = this.#open?.loop;
+    const loop = this.open?.loop;
     if (loop?.hasDrops === false) return [];
     return (loop?.records() ?? this.records).flatMap((record) => dropOf(record) ?? []);
   }
 
   recordOf(segmentId: number): SegmentRecord | undefined {
-    if (this.#open !== undefined) return this.#open.loop.recordOf(segmentId);
+    if (this.open !== undefined) return this.open.loop.recordOf(segmentId);
     return recordIn(this.records, segmentId);
   }
 
@@ -161,51 +179,74 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   start(): void {
-    this.takeWrite(this.isOld ? this.sender.waitsSinceMs : undefined);
-    this.#ask(this.isOld ? 'background' : 'urgent');
+    this.takeWrite(undefined, this.isOld ? this.sender.waitsSinceMs : undefined);
+    this.#ask(this.isOld ? 'background' : 'urgent', false);
     this.takeLayout();
   }
 
   /** Returns the span that includes each write so far. */
   wake(segmentId?: number): Span {
-    const span = this.takeWrite();
-    if (this.#open !== undefined) this.#open.loop.wake(segmentId);
-    else if (!this.#isBlockedFor(segmentId)) this.#ask('urgent');
+    const span = this.takeWrite(segmentId);
+    const state = this.#state;
+    if ('turn' in state && state.urgency !== 'urgent') this.#enter({ ...state, urgency: 'urgent' });
+    if (state.type === 'looping') state.turn.loop.wake(segmentId);
+    else if (state.type !== 'sending' && !this.#isBlockedFor(segmentId)) this.#ask('urgent', false);
     return span;
   }
 
   /** Lets a loop look at the topic, although no write is known. */
-  stir(urgency: Urgency): void {
-    if (this.#open !== undefined) this.#open.loop.poll();
-    else this.#ask(urgency);
+  stir(): void {
+    const state = this.#state;
+    if (state.type === 'looping') state.turn.loop.poll();
+    else if (state.type === 'sending') this.handOver();
+    else this.#ask('background', true);
   }
 
-  pollLoop(): void {
-    this.#open?.loop.poll();
-  }
-
-  /** Takes the result of a poll that has begun at `atMs`. */
-  takeNews(news: News, atMs: number): void {
-    if (news !== 'none') this.stir(news === 'copies' ? 'spare' : 'background');
-    if (this.lag !== undefined) return;
-    // A poll does not read the segments that wait.
+  /** Takes the result of a look that has begun at `atMs`. Returns true if that look has seen the last batch of the present records. */
+  takeNews(news: News | undefined, atMs: number): boolean {
+    if (news?.type === 'writes') for (const segmentId of news.segmentIds) this.wake(segmentId);
+    if (news?.type === 'unusual') this.stir();
+    const isCurrent = news?.type === 'quiet' && this.isParked && this.records === news.before;
+    if (isCurrent && news.records !== news.before) this.#takeRecords(news.records);
+    if (this.lag !== undefined) return isCurrent;
+    // A look does not read the segments that wait.
     const hasReadAll = this.records.every(({ state }) => state === 'copying' || state === 'drained');
-    if (news !== 'work' && hasReadAll) this.takeSeen(atMs);
-    else if (!this.isRunning) this.takeWrite();
+    if (news?.type === 'quiet' && hasReadAll) {
+      if (news.hasEnded) this.takeSeen(atMs);
+    } else if (!this.isRunning) this.takeWrite();
+    return isCurrent;
+  }
+
+  /** Takes a check of this epoch that has found all copies. `startMs` is a time of the ticks. */
+  takeCheck(startMs: number): void {
+    const lagMs = this.sender.context.settings.maxReplicaLagMs;
+    if (this.#dueTimes.check <= startMs) this.change((record) => withCheck(record, { nowMs: startMs, lagMs }));
+    else this.#setAlarm();
+  }
+
+  takeAlarm(): void {
+    const { clock, polls } = this.sender.context;
+    const { loop, check, look } = this.#dueTimes;
+    assert(this.isParked, 'only a parked pair has an alarm');
+    if (loop <= clock.nowMs) return this.stir();
+    if (check <= clock.nowMs) this.sender.checker.checkSoon(this);
+    if (look <= clock.nowMs) polls.pollInstead(this.topic.id.name);
+    const later = [loop, check, look].filter((atMs) => atMs > clock.nowMs);
+    this.sender.turns.setAlarm(this, Math.min(...later));
   }
 
   takeSeen(atMs: number): void {
-    if (atMs >= this.seenAtMs) this.isOld = false;
-    if (atMs <= this.seenAtMs || this.isClosed) return;
-    this.seenAtMs = atMs;
+    if (atMs >= this.lookedAtMs) this.isOld = false;
+    if (atMs <= this.lookedAtMs || this.isClosed) return;
+    this.lookedAtMs = atMs;
     this.sender.tally.take(this);
-    this.sender.context.onSeen(this.topic.id.name);
+    this.sender.context.polls.takeSeen(this.topic.id.name);
   }
 
-  takeWrite(sinceMs: number = this.sender.context.clock.elapsedMs): Span {
+  takeWrite(segmentId?: number, sinceMs: number = this.sender.context.clock.elapsedMs): Span {
     const isFirst = this.lag === undefined;
     this.lag ??= new Lag();
-    const span = this.lag.takeWrite(sinceMs);
+    const span = this.lag.takeWrite(sinceMs, segmentId);
     if (isFirst) this.update();
     return span;
   }
@@ -214,10 +255,9 @@ export class Pair<Data, Message extends MessageHashes> {
     this.sender.tally.takePins(this);
   }
 
-  /** A loop has compared the topic with the peer, and knows whether there is work. */
+  /** A turn has compared the topic with the peer, and knows whether there is work. */
   takeStart(): void {
     this.#hasStarted = true;
-    this.sender.turns.takeStart(this);
     this.sender.checker.takeIntact(this);
   }
 
@@ -241,7 +281,7 @@ export class Pair<Data, Message extends MessageHashes> {
   /** The peer has the topic in this generation now. */
   endRefusal(): void {
     this.refusal = undefined;
-    this.#ask('urgent');
+    this.#ask('urgent', true);
   }
 
   /** The peer seems to lack copies that it had. */
@@ -259,37 +299,51 @@ export class Pair<Data, Message extends MessageHashes> {
 
   /** A fault of the loop itself must not end the other topics. */
   takeCrash(open: OpenLoop<Data, Message>, cause: unknown): void {
-    if (open !== this.#open) return;
+    if (open !== this.open) return;
     const { clock } = this.sender.context;
     clock.start(() => this.withoutLoop(() => clock.sleep(RETRY_AFTER_CRASH_MS)));
     this.failure = clock.report('callFailed', 'the loop has failed', { ...this.place, cause }).message;
     this.update();
   }
 
-  /** Called in the turn of this pair. */
-  openLoop(): void {
-    this.#need = undefined;
-    this.sender.turns.setAlarm(this, undefined);
-    this.#open = new OpenLoop(this);
+  startTurn(): void {
+    const { topic, records, urgency } = this;
+    assert(this.#state.type === 'queued' && this.#mayStart, 'a pair gets a turn only while it waits for one');
+    const isSimple =
+      records.length === 0
+        ? isFirstLayout(layoutOf({ ...topic.id, layout: topic.layout }))
+        : recordsToSend(records, this.lag?.segmentIds) !== undefined;
+    if (this.#state.needsLoop || !isSimple) return this.#openLoop();
+    const turn = new DirectSend(this);
+    this.#enter({ type: 'sending', urgency, turn });
+    this.sender.context.clock.start(() => turn.run());
   }
 
-  /** Closes the loop, which has no more work. */
+  /** Gives the place of a direct send to a loop. */
+  handOver(): void {
+    this.turn?.close();
+    this.#openLoop();
+  }
+
+  /** Ends the turn, which has no more work. */
   park(): void {
-    this.#closeLoop();
-    this.sender.turns.setAlarm(this, nextDueMs(this.records, this.sender.context.settings));
+    this.#endTurn(PARKED);
+    this.#setAlarm();
     this.update();
   }
 
-  /** Closes the loop, if there is one. The next loop goes on from the stored progress, as after a crash. */
+  /** Ends the turn, if there is one. The next loop goes on from the stored progress, as after a crash. */
   interrupt(urgency: Urgency = this.lag === undefined ? 'background' : 'urgent'): void {
-    this.#closeLoop();
-    this.#ask(urgency);
+    if (this.turn !== undefined) this.#endTurn({ type: 'queued', urgency, needsLoop: true });
+    this.#ask(urgency, true);
   }
 
   /** Follows a change of its pause. */
   takePause(): void {
-    if (this.isOpen && this.isPaused) this.interrupt();
+    if (this.turn !== undefined && this.isPaused) this.interrupt();
     else this.#queue();
+    // No check has been made during the pause.
+    if (!this.isPaused) this.sender.checker.checkSoon(this);
   }
 
   /** No loop of this pair writes its progress during `work`, and the next loop loads it. */
@@ -304,14 +358,15 @@ export class Pair<Data, Message extends MessageHashes> {
     }
   }
 
-  /** Call it within `withoutLoop`. */
-  takeSkip(producer: string, position: SourcePosition): void {
-    this.records = this.records.map((one) => (one.producer === producer ? withSkippedBlockage(one, position) : one));
+  /** Changes the records while no loop has them. */
+  change(changed: (record: SegmentRecord) => SegmentRecord): void {
+    assert(this.open === undefined, 'only its loop changes the records of a pair that has one');
+    this.#takeRecords(this.records.map(changed));
   }
 
   close(): void {
-    this.#closeLoop();
-    this.isClosed = true;
+    this.epoch++;
+    this.#endTurn({ type: 'closed' });
     this.topic.pairs = this.topic.pairs.filter((pair) => pair !== this);
     this.sender.remove(this);
     this.update();
@@ -320,8 +375,19 @@ export class Pair<Data, Message extends MessageHashes> {
   /** Call it after each change. */
   update(): void {
     if (this.lag?.sinceMs === undefined) this.lag = undefined;
+    const isAtRest = this.isParked && this.lag === undefined && !this.isOld && !this.isUnreadable;
+    if (this.followsList) this.lookedAtMs = this.seenAtMs;
+    this.followsList = isAtRest && this.sender.context.polls.isUnchanged(this.topic.id.name);
     if (!this.isClosed) this.sender.tally.take(this);
     for (const watcher of this.watchers ?? []) watcher();
+  }
+
+  get #dueTimes(): ReturnType<typeof dueTimesOf> {
+    return dueTimesOf(this.records, this.sender.context.settings.maxReplicaLagMs);
+  }
+
+  get #mayStart(): boolean {
+    return this.refusal === undefined && this.#holds === 0 && !this.isPaused;
   }
 
   /** A write to a blocked segment, or to one of its descendants, waits for the next retry. */
@@ -330,26 +396,54 @@ export class Pair<Data, Message extends MessageHashes> {
     return this.blockages.length > 0 && woken.length > 0 && woken.every(({ state }) => state !== 'copying');
   }
 
-  #ask(urgency: Urgency): void {
-    this.#need = URGENCIES.find((one) => one === urgency || one === this.#need);
+  #takeRecords(records: readonly SegmentRecord[]): void {
+    this.records = records;
+    this.#setAlarm();
+    this.update();
+  }
+
+  #setAlarm(): void {
+    if (this.isParked) this.sender.turns.setAlarm(this, Math.min(...Object.values(this.#dueTimes)));
+  }
+
+  #enter(state: PairState<Data, Message>): void {
+    if (this.isParked) this.sender.turns.setAlarm(this, Number.POSITIVE_INFINITY);
+    this.#state = checkedStep(this.#state, state, this.doubt === undefined && this.refusal === undefined);
+  }
+
+  /** An earlier reason for a turn stays. */
+  #ask(urgency: Urgency, needsLoop: boolean): void {
+    const state = this.#state;
+    if (state.type === 'closed') return;
+    if (needsLoop) this.epoch++;
+    this.#enter({
+      type: 'queued',
+      urgency: this.urgency === 'urgent' ? 'urgent' : urgency,
+      needsLoop: needsLoop || this.doubt !== undefined || (state.type === 'queued' && state.needsLoop),
+    });
     this.#queue();
   }
 
   #queue(): void {
-    if (this.isClosed) return;
-    const mayOpen = this.refusal === undefined && this.#holds === 0 && !this.isPaused;
-    if (!this.isOpen) this.sender.turns.queue(this, mayOpen ? this.#need : undefined);
+    const state = this.#state;
+    if (state.type === 'queued') this.sender.turns.queue(this, this.#mayStart ? state.urgency : undefined);
     this.update();
   }
 
-  #closeLoop(): void {
-    const open = this.#open;
-    if (open === undefined) return;
-    this.records = open.loop.records();
-    this.#open = undefined;
-    open.close();
-    this.sender.turns.takeClosed(this);
-    this.sender.tally.takePins(this);
-    if (open.hasFoundWrite) this.sender.checker.takeRecent(this);
+  #openLoop(): void {
+    this.epoch++;
+    const { urgency } = this;
+    this.#enter({ type: 'looping', urgency, turn: new OpenLoop(this) });
+  }
+
+  #endTurn(next: PairState<Data, Message>): void {
+    const { turn, open } = this;
+    if (open !== undefined) this.records = open.loop.records();
+    this.#enter(next);
+    if (turn === undefined) return;
+    turn.close();
+    this.sender.turns.takeEnd(this);
+    if (open !== undefined) this.sender.tally.takePins(this);
+    if (open?.hasFoundWrite) this.sender.checker.takeRecent(this);
   }
 }

@@ -19,8 +19,8 @@ export class PeerLag<Data, Message extends MessageHashes> {
 
   /** The peer has each write from before `atMs`. The topic is undefined if the list of topics is older than each look. */
   get leastSeen(): { readonly atMs: number; readonly topic: string | undefined } {
-    const { catalog, tally } = this.sources;
-    let atMs = catalog.seenAtMs;
+    const { catalog, poller, tally } = this.sources;
+    let atMs = tally.followsList ? Math.min(catalog.seenAtMs, poller.list.seenAtMs) : catalog.seenAtMs;
     let topic: string | undefined;
     const quiet = tally.quiet.oldest?.member;
     for (const pair of quiet === undefined ? tally.lagging : [quiet, ...tally.lagging]) {

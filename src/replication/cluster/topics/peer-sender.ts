@@ -2,7 +2,7 @@
 
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
-import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT, ReadHabit } from '../../send-queue/internal.js';
+import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT } from '../../send-queue/internal.js';
 import { PeerLink } from '../link/index.js';
 import type { Peer } from '../options.js';
 import type { Greeting } from '../wire/index.js';
@@ -108,7 +108,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
       budget: this.#budget,
       memory: new MemoryPool(() => settings.maxBytesInFlight / cluster.peerCount()),
       overtaking: new Overtaking(),
-      readHabit: new ReadHabit(),
+      readHabit: context.readHabit,
       counts: { verbatim: { ...earlier.verbatim }, part: { ...earlier.rebatched } },
     };
   }
@@ -155,7 +155,11 @@ export class PeerSender<Data, Message extends MessageHashes> {
   setTopicPaused(name: string, isPaused: boolean): void {
     if (isPaused) this.#pausedTopics.add(name);
     else this.#pausedTopics.delete(name);
-    this.cluster.catalog.get(name)?.pairFor(this.name)?.takePause();
+    this.pairOf(name)?.takePause();
+  }
+
+  pairOf(topic: string): Pair<Data, Message> | undefined {
+    return this.cluster.catalog.get(topic)?.pairFor(this.name);
   }
 
   /** A topic without an arrival was known before this sender. */
@@ -173,13 +177,17 @@ export class PeerSender<Data, Message extends MessageHashes> {
     this.tally.remove(pair);
     this.checker.forget(pair);
     this.turns.queue(pair, undefined);
-    this.turns.setAlarm(pair, undefined);
+    this.turns.setAlarm(pair, Number.POSITIVE_INFINITY);
   }
 
   tick(): void {
     this.turns.tick();
     this.checker.tick(this.cluster.peerCount());
-    if (this.context.clock.nowMs % 1_000 === 0) this.backlogs.everySecond();
+    if (this.context.clock.nowMs % 1_000 !== 0) return;
+    this.backlogs.everySecond();
+    const { poller } = this.cluster;
+    // With a list of changes, the topics have no turns. A pair that does not follow that list needs them.
+    if (poller.list.isWorking) for (const { member } of this.tally.quiet) poller.pollSoon(member.topic.id.name);
   }
 
   status(): SenderStatus {

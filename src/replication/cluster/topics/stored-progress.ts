@@ -23,7 +23,7 @@ export interface ProgressOwner {
 
 /** Ignores a record that the host has not deleted with an earlier generation of the topic. */
 export async function readProgress<Data>(
-  topic: TopicReads<Data>,
+  topic: Pick<TopicReads<Data>, 'get'>,
   { peer, facts }: ProgressOwner,
   segment: Segment,
 ): Promise<StoredProgress | undefined> {
@@ -49,7 +49,7 @@ export function hasSegment(facts: TopicFacts, owner: ProgressOwner, { segmentId,
 
 /** Returns undefined if the segment has no progress. */
 export async function loadProgress<Data>(
-  topic: TopicReads<Data>,
+  topic: Pick<TopicReads<Data>, 'get'>,
   owner: ProgressOwner,
   segment: Segment,
 ): Promise<Progress | undefined> {

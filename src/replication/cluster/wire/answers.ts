@@ -6,7 +6,8 @@ import { type ExchangeResult, readExchangeResults } from '../../convergence/inde
 import type { CopyAnswer, DescribedSegment } from '../../send-queue/index.js';
 import { checkProducerKey } from '../../send-queue/internal.js';
 import type { ClusterResponse } from '../options.js';
-import type { TopicId } from '../store.js';
+import { checkedChanges } from '../records.js';
+import type { StoreChanges, TopicId } from '../store.js';
 import type { Job, ListJob, LoadedJob, StoreJob } from './jobs.js';
 import { parseVersioned, WIRE_VERSION } from './request.js';
 
@@ -33,7 +34,7 @@ export interface Stored {
   readonly answers: readonly CopyAnswer[];
   /** A batch in the first run without an answer. `index` counts all batches of the job. */
   readonly rejected?: { readonly index: number; readonly reason: string } | undefined;
-  /** If the job has had duplicates: the last copy that its windows had before. A later copy would hide it from the next view. */
+  /** The last copy that the windows had before, if the job has had duplicates, or has not named that copy. A later copy would hide it from the next view. */
   readonly lastCopy?: string | undefined;
   /** If the job has brought the first copy of a life: a copy of the last life before it. */
   readonly earlierLife?: LifeCopy | undefined;
@@ -55,6 +56,12 @@ export interface Listed {
   readonly hasMore: boolean;
   /** Stands for the whole list from which the page is taken. A receiver that gives no digest sends all names in each round. */
   readonly digest?: string | undefined;
+}
+
+export interface Changed {
+  readonly type: 'changed';
+  /** Undefined if the peer's store does not name its changes, or if they are too many for an answer. */
+  readonly changes?: StoreChanges | undefined;
 }
 
 /** The peer lacks the sender's generation of the topic. */
@@ -83,7 +90,7 @@ export interface Alive {
 }
 
 export type Answer =
-  Described | Stored | Exchanged | Listed | Refusal | Failed | Alive | { readonly type: 'unknownKind' };
+  Described | Stored | Exchanged | Listed | Changed | Refusal | Failed | Alive | { readonly type: 'unknownKind' };
 
 const SUCCESSES = {
   describe: 'described',
@@ -91,6 +98,7 @@ const SUCCESSES = {
   exchange: 'exchanged',
   listGenerations: 'listed',
   probe: 'alive',
+  changes: 'changed',
 } as const;
 const REFUSALS: readonly unknown[] = ['missing', 'deleted', 'otherGeneration'];
 const COPY_ANSWERS: readonly unknown[] = ['stored', 'duplicate', 'sealed', 'gap', 'partial'];
@@ -157,6 +165,7 @@ export function parseResponse(response: ClusterResponse, jobs: readonly LoadedJo
 function checkedAnswer(answer: Answer, job: Job): Answer {
   checkObject('the answer of the peer', answer);
   if (answer.type === 'failed') return checkedFailure(answer);
+  if (answer.type === 'unknownKind' && job.kind === 'changes') return { type: 'changed' };
   if (answer.type === 'unknownKind')
     return failed(`the peer does not know the job ${show(job.kind)}: upgrade the peer`);
   if (isRefusal(answer) && 'topic' in job) {
@@ -165,6 +174,7 @@ function checkedAnswer(answer: Answer, job: Job): Answer {
   }
   if (answer.type !== SUCCESSES[job.kind]) refuseArgument('the answer of the peer', answer, `an answer to ${job.kind}`);
   if (answer.type === 'alive') checkInteger('the delay of the peer', answer.delayMs);
+  if (answer.type === 'changed' && answer.changes !== undefined) checkedChanges(answer.changes);
   if (answer.type === 'described') checkList('the segments of the peer', answer.segments);
   if (answer.type === 'stored' && job.kind === 'store') checkStored(answer, job);
   if (answer.type === 'listed' && job.kind === 'listGenerations') return checkedPage(answer, job);

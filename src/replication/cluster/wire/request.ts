@@ -79,8 +79,10 @@ function checkWork(jobs: readonly Job[]): void {
   let runs = 0;
   for (const job of jobs) if (job.kind === 'store' && Array.isArray(job.runs)) runs += job.runs.length;
   checkCount('runs', runs, MAX_RUNS);
-  // Such a job can read all deleted names. A sender asks for one page at a time.
-  checkCount('jobs listGenerations', jobs.filter(({ kind }) => kind === 'listGenerations').length, 1);
+  // Such a job can read all names. A sender asks one such question at a time.
+  for (const asked of ['listGenerations', 'changes']) {
+    checkCount(`jobs ${asked}`, jobs.filter(({ kind }) => kind === asked).length, 1);
+  }
 }
 
 function parseHeader(text: string, cluster: string): Header {

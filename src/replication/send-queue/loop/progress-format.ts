@@ -38,6 +38,10 @@ export function formatProgress(producer: string, progress: Progress): StoredProg
   return json;
 }
 
+export function isSameProgress(a: Progress, b: Progress): boolean {
+  return JSON.stringify(formatProgress('', a)) === JSON.stringify(formatProgress('', b));
+}
+
 /** A host may store the progress by the id of a segment, which a restore can give to another segment. Such progress is ignored. */
 export function parseProgress(producer: string, json: unknown): Progress {
   if (json === undefined || json === null) return NO_PROGRESS;

@@ -4,7 +4,15 @@ import { formatSourcePosition, later } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { Changes } from '../../../modules/tasks/index.js';
 import type { LoopRun } from './loop-run.js';
-import { hasFallen, hasNoBatch, hasSameInheritance, lastSeenIn, NO_PROGRESS, type Progress } from './progress.js';
+import {
+  hasFallen,
+  hasNoBatch,
+  hasSameInheritance,
+  lastSeenIn,
+  NO_PROGRESS,
+  noProgressIn,
+  type Progress,
+} from './progress.js';
 import { formatProgress, parseProgress } from './progress-format.js';
 import { isAhead, withStored } from './progress-merge.js';
 import type { LoopParts } from './shared.js';
@@ -121,8 +129,7 @@ export class ProgressKeeper<Data> {
   async #read(): Promise<Progress> {
     const { producer, segment } = this.owner;
     const stored = parseProgress(producer, await this.loop.source.loadProgress(segment));
-    // The first batch of a new segment is nearly always of the present life, and a change of life costs two round trips.
-    return stored === NO_PROGRESS ? { ...stored, life: this.loop.storeLife } : stored;
+    return stored === NO_PROGRESS ? noProgressIn(this.loop.storeLife) : stored;
   }
 
   /** `saved` must be from before the read. */

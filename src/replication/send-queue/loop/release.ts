@@ -32,12 +32,8 @@ export class Release<Data> {
     private readonly lagMs: number,
   ) {}
 
-  /** Only stored progress counts, because a later process must know that these deletions do no harm. */
   get deletableUpTo(): SourcePosition | undefined {
-    const { kept, current } = this.keeper;
-    const released =
-      this.lagMs === 0 ? earliest(kept.cursor, current.cursor) : earliest(kept.lasting?.cursor, this.#lasted?.cursor);
-    return later(released, kept.startAfter);
+    return releasedUpTo(this.keeper.kept, this.keeper.current, this.#lasted, this.lagMs);
   }
 
   /** True if no further save would make more deletable. */
@@ -56,16 +52,8 @@ export class Release<Data> {
   /** Adds a mark for the present progress, which the destination must have confirmed. */
   record(nowMs: number): ReleaseRecord | undefined {
     if (this.lagMs === 0) return undefined;
-    const { current } = this.keeper;
-    const lasted = this.#lasted;
     const marks = this.#marks.filter((mark) => this.#isValid(mark.progress));
-    if (isFurther(current, marks.at(-1)?.progress ?? lasted)) {
-      const [before, newest] = marks.slice(-2);
-      if (before !== undefined && newest !== undefined && newest.sinceMs < before.sinceMs + this.lagMs / MARKS_PER_LAG)
-        marks.pop();
-      marks.push({ progress: current, sinceMs: nowMs });
-    }
-    return { marks, lasted };
+    return withMark({ marks, lasted: this.#lasted }, this.keeper.current, nowMs, this.lagMs / MARKS_PER_LAG);
   }
 
   /** Call it after the load. A check covers only the stored progress, so a mark beyond that progress must go. */
@@ -130,6 +118,27 @@ export class Release<Data> {
   #isValid({ heals }: Stage): boolean {
     return heals === this.keeper.current.heals;
   }
+}
+
+/** Only stored progress counts, because a later process must know that these deletions do no harm. */
+export function releasedUpTo(
+  stored: Progress,
+  current: Progress,
+  lasted: Stage | undefined,
+  lagMs: number,
+): SourcePosition | undefined {
+  const released =
+    lagMs === 0 ? earliest(stored.cursor, current.cursor) : earliest(stored.lasting?.cursor, lasted?.cursor);
+  return later(released, stored.startAfter);
+}
+
+/** The new mark replaces the newest mark, if that follows the mark before it within `spacingMs`. */
+export function withMark(release: ReleaseRecord, progress: Progress, nowMs: number, spacingMs: number): ReleaseRecord {
+  const { marks, lasted } = release;
+  if (!isFurther(progress, marks.at(-1)?.progress ?? lasted)) return release;
+  const [before, newest] = marks.slice(-2);
+  const isClose = before !== undefined && newest !== undefined && newest.sinceMs < before.sinceMs + spacingMs;
+  return { marks: [...(isClose ? marks.slice(0, -1) : marks), { progress, sinceMs: nowMs }], lasted };
 }
 
 function isFurther(progress: Progress, marked: Stage | undefined): boolean {

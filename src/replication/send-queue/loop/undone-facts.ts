@@ -4,8 +4,14 @@ import { isAfter } from '../../../modules/entry/index.js';
 import { withDropsOf } from './drops.js';
 import { hullOf, withSkipsOf } from './exclusions.js';
 import { lastSeenIn, type PositionSpan, type Progress } from './progress.js';
+import { isSameProgress } from './progress-format.js';
 import { withInheritanceOf, withLasting } from './progress-merge.js';
 import type { SegmentRecord } from './segment-record.js';
+
+/** Takes the progress that was made without a loop, unless a restore, a skip or a second process has changed the stored progress since. */
+export function withUnsaved(loaded: Progress, { progress, saved }: SegmentRecord): Progress {
+  return saved !== undefined && isSameProgress(loaded, saved) ? progress : loaded;
+}
 
 /**
  * Takes the record of the last loop. The host can have deleted the batches that this loop had released, and pruned the ancestors that it

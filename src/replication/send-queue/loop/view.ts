@@ -1,7 +1,7 @@
 /** One response to `describe`: the active segments of the destination, and what they have stored. */
 import { type DedupSnapshot, DedupWindow } from '../../../modules/dedup-keys/index.js';
 import { checkInteger, checkList, checkObject } from '../../../modules/errors.js';
-import type { HashRange } from '../../../modules/ring/index.js';
+import { covers, type HashRange } from '../../../modules/ring/index.js';
 import { layoutOf } from '../planner.js';
 import { checkProducerKey } from '../receiver/checks.js';
 import type { DescribedSegment, DescribedSource } from '../receiver/messages.js';
@@ -15,6 +15,9 @@ const NO_WINDOW: DedupSnapshot = { producers: {} };
 export interface Target extends DestinationSegment {
   readonly createdAtMs: number;
 }
+
+/** The segment of the destination that gets all keys of a source segment. */
+export type Cover = Pick<DescribedSegment, 'segmentId' | 'createdAtMs' | 'entryBucketSplits'>;
 
 interface ViewedSegment extends Omit<DescribedSegment, 'windows'> {
   readonly windows: ReadonlyMap<string, DedupWindow>;
@@ -62,6 +65,17 @@ export class View {
       const window = windows.get(producer);
       return { ...segment, snapshot: window?.snapshot() ?? NO_WINDOW };
     });
+  }
+
+  coverOf(keys: HashRange): Cover | undefined {
+    const cover = this.#segments.find(({ range }) => covers(range, keys));
+    return (
+      cover && {
+        segmentId: cover.segmentId,
+        createdAtMs: cover.createdAtMs,
+        entryBucketSplits: cover.entryBucketSplits,
+      }
+    );
   }
 
   /** The copies of a source segment that the destination has, for these keys. */

@@ -1,0 +1,251 @@
+/**
+ * The turn of a pair that needs no loop. It reads the few new batches, and sends them with what the pair already knows, in one round trip.
+ * If anything is unusual, it gives up, and a loop goes on from the records.
+ */
+import { producerKey } from '../../../modules/dedup-keys/index.js';
+import type { SourcePosition } from '../../../modules/entry/index.js';
+import type { MessageHashes } from '../../send-queue/index.js';
+import {
+  COPY_BYTES,
+  DIRECT_BYTES,
+  firstRecord,
+  isSuspect,
+  type MemoryUser,
+  type Moment,
+  noProgressIn,
+  type Progress,
+  type ReadBatch,
+  readUpTo,
+  requestFor,
+  type SegmentRecord,
+  type Sighting,
+  sizesOf,
+  sourcesOf,
+  View,
+  withCopies,
+  withoutLife,
+  withSent,
+} from '../../send-queue/internal.js';
+import type { LinkDestination } from '../link/index.js';
+import { layoutOf, readFacts } from '../records.js';
+import type { TopicReads } from '../store.js';
+import type { Span } from './lag.js';
+import { checkEarlierLife } from './lost-life.js';
+import type { Pair } from './pair.js';
+import { recordsToSend } from './pair-work.js';
+import { scan } from './scan.js';
+import { loadProgress } from './stored-progress.js';
+
+/** A topic that gets further writes during so many round trips in a row needs a loop, which has several requests in flight. */
+const MAX_ROUNDS = 3;
+/** A loop retries a read that hangs. */
+const READ_PATIENCE_MS = 5_000;
+
+/** The reads of one round. */
+interface Round<Data> {
+  /** The elapsed time before the first read. */
+  readonly startMs: number;
+  /** The reads include each write of this span. */
+  readonly span: Span | undefined;
+  readonly sightings: ReadonlyMap<SegmentRecord, Sighting<Data>>;
+}
+
+export class DirectSend<Data, Message extends MessageHashes> implements MemoryUser {
+  readonly openedAtMs: number;
+  readonly hasBacklog = false;
+  heldBytes = 0;
+  readonly #destination: LinkDestination<Data>;
+  /** The start of the reads under way. */
+  #readsSinceMs: number | undefined;
+
+  constructor(private readonly pair: Pair<Data, Message>) {
+    const { topic, sender, place } = pair;
+    const { context } = sender;
+    this.openedAtMs = context.clock.nowMs;
+    this.#destination = sender.link.destination(
+      topic.idInLife,
+      {
+        onRefused: (refusal) => pair.takeRefusal(refusal),
+        onDuplicate: (producer, lastCopy) => this.#takeStray(producer, lastCopy),
+        onEarlierLife: (copy) => context.clock.start(() => checkEarlierLife(context, place, pair.records, copy)),
+      },
+    );
+  }
+
+  /** Call it when the pair has this turn. */
+  async run(): Promise<void> {
+    const { pair } = this;
+    let isDone = false;
+    try {
+      isDone = (pair.records.length > 0 || (await this.#compare())) && (await this.#sendAll());
+    } catch (cause) {
+      if (this.#isOver) return;
+      const report = pair.sender.context.clock.report('callFailed', 'sending has failed', { ...pair.place, cause });
+      pair.failure = report.message;
+    }
+    if (this.#isOver) return;
+    if (isDone) pair.park();
+    else pair.handOver();
+  }
+
+  /** Call it once a second. */
+  inspect(): void {
+    const { nowMs } = this.pair.sender.context.clock;
+    if (nowMs - (this.#readsSinceMs ?? nowMs) >= READ_PATIENCE_MS) this.pair.handOver();
+  }
+
+  /** It never waits for memory. */
+  onRoom(): void {}
+
+  close(): void {
+    this.#destination.close();
+    this.pair.sender.loopParts.memory.remove(this);
+  }
+
+  get #isOver(): boolean {
+    return this.pair.turn !== this || this.pair.sender.context.clock.isOver;
+  }
+
+  get #moment(): Moment {
+    const { clock, settings } = this.pair.sender.context;
+    return { nowMs: clock.nowMs, lagMs: settings.maxReplicaLagMs };
+  }
+
+  /** Gives the pair its first records. Each step here returns false if a loop is needed. */
+  async #compare(): Promise<boolean> {
+    const { pair } = this;
+    const { topic, sender } = pair;
+    const { settings, hooks } = sender.context;
+    const segments = [...layoutOf({ ...topic.id, layout: topic.layout }).segments.values()];
+    const stored = await this.#read(async (reads) => {
+      const loaded: (Progress | undefined)[] = [];
+      for (const segment of segments) loaded.push(await loadProgress(reads, pair.progressOwner, segment));
+      return loaded;
+    });
+    // Without its starting point, the peer would get the excluded history.
+    await sender.confirmStart?.(topic.id.name, !stored.includes(undefined));
+    const known = segments.map((segment, i) => ({
+      segment,
+      producer: producerKey(settings.cluster, segment),
+      storeLife: topic.life,
+      progress: stored[i] ?? noProgressIn(topic.life),
+    }));
+    if (this.#isOver) return false;
+    const sources = known.flatMap(({ producer, segment, progress }) =>
+      sourcesOf({ producer, range: segment.range }, progress),
+    );
+    const answer = await sender.link.check(topic.idInLife, sources, pair.creation);
+    if (this.#isOver) return false;
+    if (answer.type === 'failed') throw new Error(answer.reason);
+    if (answer.type !== 'described') {
+      pair.takeRefusal(answer);
+      return false;
+    }
+    const view = new View(answer.segments);
+    hooks.onDescribed(topic.id, topic.layout, sender.name, answer);
+    const records = known.flatMap((one) => firstRecord(one, view, this.#moment) ?? []);
+    if (records.length < known.length || sender.owedAfter !== undefined) return false;
+    pair.records = records.sort((a, b) => a.segment.segmentId - b.segment.segmentId);
+    return true;
+  }
+
+  async #sendAll(): Promise<boolean> {
+    const { pair } = this;
+    for (let rounds = 0; rounds < MAX_ROUNDS; rounds++) {
+      const round = await this.#read((reads) => this.#look(reads));
+      if (round === undefined || this.#isOver || !(await this.#send(round))) return false;
+      if (pair.lag === undefined) return true;
+    }
+    return false;
+  }
+
+  /** The batches count only after a later read of the facts, which ends this turn in another generation or life. */
+  async #look(reads: TopicReads<Data>): Promise<Round<Data> | undefined> {
+    const { pair } = this;
+    const { context } = pair.sender;
+    const records = recordsToSend(pair.records, pair.lag?.segmentIds);
+    if (records === undefined) return undefined;
+    const startMs = context.clock.elapsedMs;
+    const span = pair.lag?.closeForReads();
+    const sightings = new Map<SegmentRecord, Sighting<Data>>();
+    for (const record of records) {
+      const segment = { reads, segmentId: record.segment.segmentId };
+      const sighting = await scan(segment, readUpTo(record), DIRECT_BYTES - this.heldBytes, context);
+      if (this.#isOver || !sighting.hasEnded || isSuspect(record, sighting) || !this.#hold(sighting.own))
+        return undefined;
+      sightings.set(record, sighting);
+    }
+    const facts = await readFacts(reads);
+    if (!this.#isOver) pair.topic.takeFacts(facts);
+    return pair.topic.hasLayoutOf(pair.records) ? { startMs, span, sightings } : undefined;
+  }
+
+  #hold(batches: readonly ReadBatch<Data>[]): boolean {
+    const { memory } = this.pair.sender.loopParts;
+    const bytes = sizesOf(batches).bytes + batches.length * COPY_BYTES;
+    if (bytes > 0 && bytes > memory.roomFor(this)) return false;
+    this.heldBytes += bytes;
+    memory.set(this, this.heldBytes);
+    return true;
+  }
+
+  async #send({ startMs, span, sightings }: Round<Data>): Promise<boolean> {
+    const { pair } = this;
+    pair.takeStart();
+    const areSent = await Promise.all(
+      Array.from(sightings, ([record, sighting]) => this.#sendSegment(record, sighting)),
+    );
+    if (this.#isOver || areSent.includes(false)) return false;
+    this.heldBytes = 0;
+    pair.sender.loopParts.memory.set(this, 0);
+    pair.failure = undefined;
+    if (span !== undefined) pair.lag?.confirmUpTo(span);
+    if (sightings.size === pair.records.filter(({ state }) => state !== 'drained').length) pair.takeSeen(startMs);
+    pair.update();
+    return true;
+  }
+
+  async #sendSegment(record: SegmentRecord, sighting: Sighting<Data>): Promise<boolean> {
+    const { pair } = this;
+    const { context, loopParts, checker } = pair.sender;
+    const { own } = sighting;
+    const last = own.at(-1);
+    if (last !== undefined) {
+      pair.topic.takeBatch(record.segment.segmentId, last.position);
+      const request = requestFor(record, own, context.settings.maxRequestBytes);
+      if (request === undefined) return false;
+      const [{ answers = [] } = {}] = await this.#destination.store(request);
+      if (this.#isOver) return false;
+      const stored = own.filter((_, i) => answers[i] === 'stored');
+      loopParts.counts.verbatim.copies += stored.length;
+      loopParts.counts.verbatim.bytes += sizesOf(stored).bytes;
+      checker.takeRecent(pair);
+      if (!own.every((_, i) => answers[i] === 'stored' || answers[i] === 'duplicate')) return false;
+    }
+    // The loop must look for the batch of that copy, before a wait can rely on the new cursor.
+    if (pair.recordOf(record.segment.segmentId)?.stray !== undefined) return false;
+    const moment = this.#moment;
+    pair.change((one) =>
+      one.producer === record.producer ? withCopies(withSent(one, own, moment), sighting, moment) : one,
+    );
+    return true;
+  }
+
+  #takeStray(key: string, stray: SourcePosition): void {
+    if (!this.#isOver)
+      this.pair.change((record) => (record.producer === withoutLife(key) ? { ...record, stray } : record));
+  }
+
+  /** Rejects if the turn has ended before the store has had a slot. */
+  #read<Value>(work: (reads: TopicReads<Data>) => Promise<Value>): Promise<Value> {
+    const { topic, sender, urgency } = this.pair;
+    const { access, clock } = sender.context;
+    return access.read(topic.id.name, urgency, async (reads) => {
+      if (this.#isOver) throw new Error('the turn has ended');
+      this.#readsSinceMs = clock.nowMs;
+      const value = await work(reads);
+      this.#readsSinceMs = undefined;
+      return value;
+    });
+  }
+}

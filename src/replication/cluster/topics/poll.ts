@@ -1,0 +1,55 @@
+/** One poll of a topic: its facts, a look for its pairs without a loop, and the save that releases their batches. */
+import type { MessageHashes } from '../../send-queue/index.js';
+import type { ClusterStore, TopicReads } from '../store.js';
+import type { Catalog } from './catalog.js';
+import type { Context } from './context.js';
+import { lookAt } from './look.js';
+import { saveReleases } from './release-save.js';
+
+interface PolledTopic<Data> {
+  /** The poll has a slot of this store. */
+  readonly store: ClusterStore<Data>;
+  readonly name: string;
+  /** True if the list of changes says that the topic can have changed. */
+  readonly hasChanged: boolean;
+}
+
+interface PollResult {
+  /** Its calls of `read` and `get`. */
+  readonly reads: number;
+  /** False if it has not reached the end of a long row of copies. */
+  readonly hasEnded: boolean;
+}
+
+export async function pollTopic<Data, Message extends MessageHashes>(
+  context: Context<Data, Message>,
+  catalog: Catalog<Data, Message>,
+  { store, name, hasChanged }: PolledTopic<Data>,
+): Promise<PollResult> {
+  const startMs = context.clock.elapsedMs;
+  const given = store.topic(name);
+  const topic = await catalog.refresh(name, given);
+  if (topic === undefined) return { reads: 0, hasEnded: true };
+  let count = 0;
+  const reads: Pick<TopicReads<Data>, 'read' | 'get'> = {
+    read(...values) {
+      count++;
+      return given.read(...values);
+    },
+    get(key) {
+      count++;
+      return given.get(key);
+    },
+  };
+
+  const polled = topic.pairs.filter((pair) => pair.needsPoll);
+  for (const pair of topic.pairs) {
+    if (pair.needsPoll) continue;
+    if (hasChanged) pair.wake();
+    else pair.open?.loop.poll();
+  }
+  const { news, hasSeenAnchors } = await lookAt(context, { topic, reads }, polled, hasChanged);
+  const quiet = polled.filter((pair) => pair.takeNews(news.get(pair), startMs));
+  if (hasSeenAnchors) await saveReleases(context, { name, reads, store }, quiet);
+  return { reads: count, hasEnded: news.values().every((one) => one.type !== 'quiet' || one.hasEnded) };
+}

@@ -1,0 +1,95 @@
+/** Reads what follows a position of a segment, for the pairs without a loop. */
+import { isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
+import type { BatchFormat } from '../../send-queue/index.js';
+import {
+  COPY_BYTES,
+  checkedResult,
+  DIRECT_BYTES,
+  type ReadBatch,
+  type ReadHabit,
+  ReadSize,
+  type Sighting,
+  sizesOf,
+  somewhereBefore,
+  TRIAL,
+} from '../../send-queue/internal.js';
+import { ONE_BATCH, readSegment } from '../records.js';
+import type { ReadLimit, TopicReads } from '../store.js';
+
+/** A scan holds a slot of the store, so a long row of copies takes several scans. */
+const MAX_READS = 16;
+
+export interface ScanTools<Data, Message> {
+  readonly format: BatchFormat<Data, Message>;
+  readonly readHabit: ReadHabit;
+  readonly clock: { readonly nowMs: number };
+}
+
+/** One segment within one slot of the store. */
+export interface ScannedSegment<Data> {
+  readonly reads: Pick<TopicReads<Data>, 'read'>;
+  readonly segmentId: number;
+}
+
+/** Returns undefined if a batch follows the position. It costs one read, and does not notice a restore. */
+export async function glance<Data>(
+  { reads, segmentId }: ScannedSegment<Data>,
+  after: SourcePosition | undefined,
+): Promise<Sighting<Data> | undefined> {
+  const { batches, deletedUpTo } = await readSegment(reads, segmentId, after, { ...ONE_BATCH, ignoresCopyData: true });
+  if (batches.length > 0) return undefined;
+  return { own: [], copies: undefined, deletedUpTo: deletedUpTo ?? undefined, hasEnded: true, anchor: 'unread' };
+}
+
+/**
+ * Reads until the end, or until it has more than `ownBytes` of own batches. The first read includes the batch at `anchor`, so the same
+ * statement shows that no restore has removed that batch.
+ */
+export async function scan<Data, Message>(
+  { reads, segmentId }: ScannedSegment<Data>,
+  anchor: SourcePosition | undefined,
+  ownBytes: number,
+  { format, readHabit, clock }: ScanTools<Data, Message>,
+): Promise<Sighting<Data>> {
+  async function read(after: SourcePosition | undefined, limit: ReadLimit) {
+    const result = await readSegment(reads, segmentId, after, { ...limit, ignoresCopyData: true });
+    return checkedResult(result, after, { format, hasLives: true });
+  }
+
+  const size = new ReadSize(readHabit, anchor === undefined ? 1 : 2);
+  const own: ReadBatch<Data>[] = [];
+  let copies: Sighting<Data>['copies'];
+  let deletedUpTo: SourcePosition | undefined;
+  let isPresent = anchor === undefined;
+  let hasEnded = false;
+  let after = anchor && somewhereBefore(anchor);
+  let guessBytes = COPY_BYTES;
+  let roomBytes = ownBytes;
+  for (let count = 0; count < MAX_READS && !hasEnded && roomBytes >= 0; count++) {
+    const { limit } = size.limitFor(DIRECT_BYTES, guessBytes);
+    const { batches, retention } = await read(after, limit);
+    const [first] = batches;
+    if (first !== undefined && readHabit.startsTrial(batches, clock.nowMs)) {
+      readHabit.takeTrial(first.position, (await read(after, TRIAL)).batches);
+    }
+    const sizes = sizesOf(batches);
+    size.takeResult(limit, sizes);
+    guessBytes = sizes.largest + COPY_BYTES;
+    deletedUpTo = retention?.deletedUpTo;
+    hasEnded = first === undefined;
+    for (const batch of batches) {
+      after = batch.position;
+      if (anchor !== undefined && !isAfter(after, anchor)) isPresent ||= isSameEntry(after, anchor);
+      else if (batch.isCopy) copies = { upTo: after, bytes: (copies?.bytes ?? 0) + batch.bytes + COPY_BYTES };
+      else {
+        own.push(batch);
+        copies = undefined;
+        roomBytes -= batch.bytes + COPY_BYTES;
+      }
+    }
+  }
+  if (isPresent) return { own, copies, deletedUpTo, hasEnded, anchor: 'present' };
+  const [oldest] = (await read(undefined, ONE_BATCH)).batches;
+  const isDeleted = oldest === undefined || isAfter(oldest.position, anchor);
+  return { own, copies, deletedUpTo, hasEnded, anchor: isDeleted ? 'deleted' : 'missing' };
+}
