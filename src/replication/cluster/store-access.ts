@@ -89,6 +89,14 @@ export class StoreAccess<Data> {
     });
   }
 
+  /** Resolves when the work that waits in this line now has started. */
+  untilTurn(urgency: Urgency): Promise<void> {
+    return new Promise((start) => {
+      this.#waiting[urgency].push({ sinceMs: this.clock.nowMs, start });
+      this.#startWork();
+    });
+  }
+
   /** A store whose calls for topics each take a slot in the background. */
   inBackground(): LimitedStore<Data> {
     const { store } = this;

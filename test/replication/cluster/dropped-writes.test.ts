@@ -45,6 +45,18 @@ function receiveCopy({ west, pass }: ForkStage): Promise<void> {
   return pass(2_500);
 }
 
+/** A pause interrupts a send, and the cursor of the next loop passes the copy. */
+async function passCopyInLoop(stage: ForkStage): Promise<void> {
+  const { east, settle, pass } = stage;
+  await receiveCopy(stage);
+  east.store.before = (call) => call === 'read' && stage.time.wait(100);
+  east.replication.wake('t');
+  await settle(east.replication.pause('west'));
+  east.store.before = undefined;
+  await settle(east.replication.resume('west'));
+  await pass(1_500);
+}
+
 const blockedOf = ({ east }: ForkStage) => east.peerStatus('west')?.blocked ?? [];
 
 describe.each([
@@ -132,8 +144,16 @@ describe('the writes that a peer has dropped', () => {
     }
   });
 
-  it('are not confirmed if the failover has removed only a copy from another cluster', async () => {
+  it('do not exist if the failover has removed only a copy from another cluster that no loop has passed', async () => {
     const stage = await afterFailover(receiveCopy);
+    const written = await stage.writeMany(1, 5_000);
+
+    expect(stage.arrivalOf(written).missing).toEqual([]);
+    expect(stage.waitsIn('rejected')).toEqual([]);
+  });
+
+  it('are not confirmed if the failover has removed only a copy from another cluster', async () => {
+    const stage = await afterFailover(passCopyInLoop);
     const dropped = await stage.writeMany(1, 5_000);
 
     expect(stage.arrivalOf(dropped).missing).toEqual(dropped);
@@ -144,7 +164,7 @@ describe('the writes that a peer has dropped', () => {
     const key = 'segment/0/progress/west';
     let progress = '';
     const stage = await afterFailover(async (early) => {
-      await receiveCopy(early);
+      await passCopyInLoop(early);
       await early.pass(10_000);
       progress = early.east.store.records('t').get(key) ?? '';
     });

@@ -214,6 +214,7 @@ describe('the lag of a write without wake', () => {
     const { east, west, pass, time } = await started(200);
     const layout = createLayout({ segments: 2, buckets: 1, nowMs: 1 });
     east.create('wide', layout);
+    east.produce('wide', 'anna=first', 0);
     await pass(5 * SECOND);
     east.produce('wide', 'anna=0', 0);
     await pass(100);

@@ -23,7 +23,7 @@ describe('deletableUpTo', () => {
     expect(replication.deletableUpTo({ ...topic, generation: 1 })).toBeUndefined();
   });
 
-  it('follows a topic whose loop opens for each write, and never falls', async () => {
+  it('follows a topic with a write every 10 s in steps of half the replica lag, and never falls', async () => {
     const { east, pass, topic, replication } = await started();
     const positions = [];
     const indexes = [];
@@ -33,7 +33,7 @@ describe('deletableUpTo', () => {
       indexes.push(deletable === undefined ? -1 : positions.indexOf(formatSourcePosition(deletable)));
       await pass(10_000);
     }
-    expect(indexes).toEqual(indexes.map((_, i) => Math.max(-1, i - 7)));
+    expect(indexes).toEqual([-1, -1, -1, -1, -1, -1, -1, 0, 0, 0, 3, 3, 3, 6, 6, 6, 9, 9, 9, 12]);
   });
 
   it('waits for the slowest peer, and for a check after the lag', async () => {

@@ -35,6 +35,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
   readonly list: ChangeList;
   /** Each name, by the elapsed time of its last poll, or of a later look of its pairs. */
   readonly #inTurn = new ByAge<string>();
+  readonly #due = new Set<string>();
   readonly #outOfTurn = new Set<string>();
   /** The names that can have changed since the start of their last complete poll. Each change replaces the value. */
   readonly #changed = new Map<string, object>();
@@ -89,10 +90,9 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     this.#outOfTurn.add(name);
   }
 
-  /** Polls at once, in the place of a topic in turn. */
+  /** Polls at the next tick, in the place of a topic in turn. All pairs that ask until then share that poll. */
   pollInstead(name: string): void {
-    if (!this.#running.has(name)) this.#calls -= this.#callsFor(name);
-    this.pollNow(name, 'background');
+    this.#due.add(name);
   }
 
   /** Polls outside the budget. */
@@ -108,21 +108,29 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     const { clock, isStoreBusy } = this.context;
     this.list.tick();
     this.#reportOverdue();
+    const isPolling = this.#isPolling;
+    for (const name of this.#due) this.#pollInBudget(name);
+    this.#due.clear();
     const isBusy = isStoreBusy();
     const ticks = isBusy || this.catalog.names.size >= JOINED.fromTopics ? JOINED.ticks : 1;
-    if (clock.nowMs % (ticks * TICK_MS) !== 0 || this.#isPolling) return;
+    if (clock.nowMs % (ticks * TICK_MS) !== 0 || isPolling) return;
     const shares = isBusy ? 1 : ticks;
     const mostDebt = (CALLS_PER_TICK * SECOND_MS) / TICK_MS;
     this.#calls = Math.max(-mostDebt, Math.min(0, this.#calls)) + shares * CALLS_PER_TICK;
     const reserved = shares * CALLS_IN_TURN;
     for (const name of this.#outOfTurn) {
       this.#outOfTurn.delete(name);
-      this.pollInstead(name);
+      this.#pollInBudget(name);
       if (this.#calls <= reserved) break;
     }
     const withList = Number(clock.nowMs % SAFETY_NET_MS === 0);
     for (const name of this.#turnsFor(this.list.isWorking ? withList : Math.max(reserved, this.#calls)))
-      this.pollInstead(name);
+      this.#pollInBudget(name);
+  }
+
+  #pollInBudget(name: string): void {
+    this.#calls -= this.#callsFor(name);
+    this.pollNow(name, 'background');
   }
 
   get #isPolling(): boolean {

@@ -2,18 +2,14 @@
  * The turn of a pair that needs no loop. It reads the few new batches, and sends them with what the pair already knows, in one round trip.
  * If anything is unusual, it gives up, and a loop goes on from the records.
  */
-import { producerKey } from '../../../modules/dedup-keys/index.js';
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import {
   COPY_BYTES,
   DIRECT_BYTES,
-  firstRecord,
   isSuspect,
   type MemoryUser,
   type Moment,
-  noProgressIn,
-  type Progress,
   type ReadBatch,
   readUpTo,
   requestFor,
@@ -25,21 +21,23 @@ import {
   withCopies,
   withoutLife,
   withSent,
+  withView,
 } from '../../send-queue/internal.js';
+import { assert } from '../assert.js';
 import type { LinkDestination } from '../link/index.js';
-import { layoutOf, readFacts } from '../records.js';
+import { readFacts } from '../records.js';
 import type { TopicReads } from '../store.js';
 import type { Span } from './lag.js';
 import { checkEarlierLife } from './lost-life.js';
 import type { Pair } from './pair.js';
 import { recordsToSend } from './pair-work.js';
 import { scan } from './scan.js';
-import { loadProgress } from './stored-progress.js';
+import { loadRecords } from './stored-progress.js';
 
 /** A topic that gets further writes during so many round trips in a row needs a loop, which has several requests in flight. */
 const MAX_ROUNDS = 3;
-/** A loop retries a read that hangs. */
 const READ_PATIENCE_MS = 5_000;
+const SECOND_MS = 1_000;
 
 /** The reads of one round. */
 interface Round<Data> {
@@ -48,6 +46,8 @@ interface Round<Data> {
   /** The reads include each write of this span. */
   readonly span: Span | undefined;
   readonly sightings: ReadonlyMap<SegmentRecord, Sighting<Data>>;
+  /** False if the store had no progress for some segment. */
+  readonly hasProgress: boolean;
 }
 
 export class DirectSend<Data, Message extends MessageHashes> implements MemoryUser {
@@ -55,21 +55,23 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
   readonly hasBacklog = false;
   heldBytes = 0;
   readonly #destination: LinkDestination<Data>;
-  /** The start of the reads under way. */
-  #readsSinceMs: number | undefined;
+  /** It is `waiting` for a slot of the store. */
+  #step: { readonly type: 'waiting' | 'reading' | 'sending'; readonly sinceMs: number } = {
+    type: 'waiting',
+    sinceMs: 0,
+  };
 
   constructor(private readonly pair: Pair<Data, Message>) {
     const { topic, sender, place } = pair;
     const { context } = sender;
     this.openedAtMs = context.clock.nowMs;
-    this.#destination = sender.link.destination(
-      topic.idInLife,
-      {
-        onRefused: (refusal) => pair.takeRefusal(refusal),
-        onDuplicate: (producer, lastCopy) => this.#takeStray(producer, lastCopy),
-        onEarlierLife: (copy) => context.clock.start(() => checkEarlierLife(context, place, pair.records, copy)),
-      },
-    );
+    this.#destination = sender.link.destination(topic.idInLife, {
+      creation: () => pair.creation,
+      onDescribed: (described) => context.hooks.onDescribed(topic.id, topic.layout, sender.name, described),
+      onRefused: (refusal) => pair.takeRefusal(refusal),
+      onDuplicate: (producer, lastCopy) => this.#takeStray(producer, lastCopy),
+      onEarlierLife: (copy) => context.clock.start(() => checkEarlierLife(context, place, pair.records, copy)),
+    });
   }
 
   /** Call it when the pair has this turn. */
@@ -77,7 +79,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     const { pair } = this;
     let isDone = false;
     try {
-      isDone = (pair.records.length > 0 || (await this.#compare())) && (await this.#sendAll());
+      isDone = await this.#sendAll();
     } catch (cause) {
       if (this.#isOver) return;
       const report = pair.sender.context.clock.report('callFailed', 'sending has failed', { ...pair.place, cause });
@@ -88,10 +90,14 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     else pair.handOver();
   }
 
-  /** Call it once a second. */
+  /** Call it once a second. A loop overtakes a read that hangs, and goes on reading while a request is slow. */
   inspect(): void {
-    const { nowMs } = this.pair.sender.context.clock;
-    if (nowMs - (this.#readsSinceMs ?? nowMs) >= READ_PATIENCE_MS) this.pair.handOver();
+    const { lag, sender } = this.pair;
+    const { clock, access } = sender.context;
+    const waitedMs = clock.nowMs - this.#step.sinceMs;
+    const isHanging = this.#step.type === 'reading' && waitedMs >= READ_PATIENCE_MS + access.delayMs;
+    const isOvertaken = this.#step.type === 'sending' && waitedMs >= SECOND_MS && lag?.hasOpenSpan === true;
+    if (isHanging || isOvertaken) this.pair.handOver();
   }
 
   /** It never waits for memory. */
@@ -111,49 +117,17 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     return { nowMs: clock.nowMs, lagMs: settings.maxReplicaLagMs };
   }
 
-  /** Gives the pair its first records. Each step here returns false if a loop is needed. */
-  async #compare(): Promise<boolean> {
-    const { pair } = this;
-    const { topic, sender } = pair;
-    const { settings, hooks } = sender.context;
-    const segments = [...layoutOf({ ...topic.id, layout: topic.layout }).segments.values()];
-    const stored = await this.#read(async (reads) => {
-      const loaded: (Progress | undefined)[] = [];
-      for (const segment of segments) loaded.push(await loadProgress(reads, pair.progressOwner, segment));
-      return loaded;
-    });
-    // Without its starting point, the peer would get the excluded history.
-    await sender.confirmStart?.(topic.id.name, !stored.includes(undefined));
-    const known = segments.map((segment, i) => ({
-      segment,
-      producer: producerKey(settings.cluster, segment),
-      storeLife: topic.life,
-      progress: stored[i] ?? noProgressIn(topic.life),
-    }));
-    if (this.#isOver) return false;
-    const sources = known.flatMap(({ producer, segment, progress }) =>
-      sourcesOf({ producer, range: segment.range }, progress),
-    );
-    const answer = await sender.link.check(topic.idInLife, sources, pair.creation);
-    if (this.#isOver) return false;
-    if (answer.type === 'failed') throw new Error(answer.reason);
-    if (answer.type !== 'described') {
-      pair.takeRefusal(answer);
-      return false;
-    }
-    const view = new View(answer.segments);
-    hooks.onDescribed(topic.id, topic.layout, sender.name, answer);
-    const records = known.flatMap((one) => firstRecord(one, view, this.#moment) ?? []);
-    if (records.length < known.length || sender.owedAfter !== undefined) return false;
-    pair.records = records.sort((a, b) => a.segment.segmentId - b.segment.segmentId);
-    return true;
-  }
-
+  /** Each step here returns false, or undefined, if a loop is needed. */
   async #sendAll(): Promise<boolean> {
     const { pair } = this;
     for (let rounds = 0; rounds < MAX_ROUNDS; rounds++) {
       const round = await this.#read((reads) => this.#look(reads));
-      if (round === undefined || this.#isOver || !(await this.#send(round))) return false;
+      if (round === undefined || this.#isOver) return false;
+      // If a failover has removed its starting point, the peer would get the excluded history.
+      await pair.sender.confirmStart?.(pair.topic.id.name, round.hasProgress);
+      if (this.#isOver || (pair.records.length === 0 && !(await this.#compare([...round.sightings.keys()]))))
+        return false;
+      if (!(await this.#send(round))) return false;
       if (pair.lag === undefined) return true;
     }
     return false;
@@ -163,8 +137,13 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
   async #look(reads: TopicReads<Data>): Promise<Round<Data> | undefined> {
     const { pair } = this;
     const { context } = pair.sender;
-    const records = recordsToSend(pair.records, pair.lag?.segmentIds);
-    if (records === undefined) return undefined;
+    const loaded =
+      pair.records.length === 0
+        ? await loadRecords(reads, pair.progressOwner, pair.topic, context.settings)
+        : undefined;
+    const all = loaded?.records ?? pair.records;
+    const records = recordsToSend(all, pair.lag?.segmentIds);
+    if (records === undefined || this.#isOver) return undefined;
     const startMs = context.clock.elapsedMs;
     const span = pair.lag?.closeForReads();
     const sightings = new Map<SegmentRecord, Sighting<Data>>();
@@ -177,7 +156,23 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     }
     const facts = await readFacts(reads);
     if (!this.#isOver) pair.topic.takeFacts(facts);
-    return pair.topic.hasLayoutOf(pair.records) ? { startMs, span, sightings } : undefined;
+    return pair.topic.hasLayoutOf(all)
+      ? { startMs, span, sightings, hasProgress: loaded?.hasProgress ?? true }
+      : undefined;
+  }
+
+  /** Gives the pair its first records, if the peer agrees with them. The peer creates the topic if it lacks it. */
+  async #compare(loaded: readonly SegmentRecord[]): Promise<boolean> {
+    const { pair } = this;
+    const { topic, sender } = pair;
+    const sources = loaded.flatMap(({ producer, segment: { range }, progress }) =>
+      sourcesOf({ producer, range }, progress),
+    );
+    const view = new View(await this.#destination.describe({ cluster: sender.name, sources }));
+    const records = loaded.flatMap((record) => withView(record, view, this.#moment) ?? []);
+    if (this.#isOver || !topic.hasLayoutOf(records) || sender.owedAfter !== undefined) return false;
+    pair.records = records;
+    return true;
   }
 
   #hold(batches: readonly ReadBatch<Data>[]): boolean {
@@ -205,8 +200,10 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     return true;
   }
 
-  async #sendSegment(record: SegmentRecord, sighting: Sighting<Data>): Promise<boolean> {
+  async #sendSegment({ segment }: SegmentRecord, sighting: Sighting<Data>): Promise<boolean> {
     const { pair } = this;
+    const record = pair.recordOf(segment.segmentId);
+    assert(record !== undefined, 'a direct send has a record for each segment');
     const { context, loopParts, checker } = pair.sender;
     const { own } = sighting;
     const last = own.at(-1);
@@ -240,11 +237,12 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
   #read<Value>(work: (reads: TopicReads<Data>) => Promise<Value>): Promise<Value> {
     const { topic, sender, urgency } = this.pair;
     const { access, clock } = sender.context;
+    this.#step = { type: 'waiting', sinceMs: clock.nowMs };
     return access.read(topic.id.name, urgency, async (reads) => {
       if (this.#isOver) throw new Error('the turn has ended');
-      this.#readsSinceMs = clock.nowMs;
+      this.#step = { type: 'reading', sinceMs: clock.nowMs };
       const value = await work(reads);
-      this.#readsSinceMs = undefined;
+      this.#step = { type: 'sending', sinceMs: clock.nowMs };
       return value;
     });
   }

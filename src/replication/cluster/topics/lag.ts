@@ -43,6 +43,11 @@ export class Lag {
     return this.#spans[0]?.sinceMs;
   }
 
+  /** True if a write has become known since the last reads for these spans began. */
+  get hasOpenSpan(): boolean {
+    return this.#spans.at(-1)?.ends === 'open';
+  }
+
   /** The segments of all unconfirmed writes. Undefined if a write can be in any segment. */
   get segmentIds(): ReadonlySet<number> | undefined {
     let all = new Set<number>();

@@ -4,16 +4,15 @@ import type { MessageHashes } from '../../send-queue/index.js';
 import {
   isPlain,
   isSuspect,
-  lookDueMs,
+  needsAnchor,
   readUpTo,
   type SegmentRecord,
   type Sighting,
   withCopies,
 } from '../../send-queue/internal.js';
-import type { TopicReads } from '../store.js';
 import type { Context } from './context.js';
 import type { Pair } from './pair.js';
-import { glance, scan } from './scan.js';
+import { glance, type ScannedSegment, scan } from './scan.js';
 import type { Topic } from './topic.js';
 
 /** What a look has found for one pair. */
@@ -29,32 +28,25 @@ export type News =
       readonly hasEnded: boolean;
     };
 
-interface Look<Member> {
-  readonly news: ReadonlyMap<Member, News>;
-  /** True if each read has also looked for a restore. */
-  readonly hasSeenAnchors: boolean;
-}
-
 const UNUSUAL: News = { type: 'unusual' };
 
 /** Call it after a read of the facts. With `expectsChange`, each read also looks for a restore. */
 export async function lookAt<Data, Message extends MessageHashes>(
   context: Context<Data, Message>,
-  { topic, reads }: { readonly topic: Topic<Data, Message>; readonly reads: Pick<TopicReads<Data>, 'read'> },
+  { topic, reads }: { readonly topic: Topic<Data, Message>; readonly reads: ScannedSegment<Data>['reads'] },
   pairs: readonly Pair<Data, Message>[],
   expectsChange: boolean,
-): Promise<Look<Pair<Data, Message>>> {
+): Promise<Map<Pair<Data, Message>, News>> {
   const { nowMs } = context.clock;
   const lagMs = context.settings.maxReplicaLagMs;
-  const isDue = pairs.some(({ records }) => records.some((record) => lookDueMs(record, lagMs) <= nowMs));
-  const hasSeenAnchors = expectsChange || isDue;
   const seen = new Map<string, Sighting<Data>>();
 
   async function sightingFor(record: SegmentRecord): Promise<Sighting<Data>> {
     const segment = { reads, segmentId: record.segment.segmentId };
     const after = readUpTo(record);
-    const key = `${segment.segmentId} ${after && formatSourcePosition(after)}`;
-    const known = seen.get(key) ?? (isPlain(record) && hasSeenAnchors ? undefined : await glance(segment, after));
+    const isAnchored = isPlain(record) && (expectsChange || needsAnchor(record, { nowMs, lagMs }));
+    const key = `${segment.segmentId} ${after && formatSourcePosition(after)} ${isAnchored}`;
+    const known = seen.get(key) ?? (isAnchored ? undefined : await glance(segment, after));
     const sighting = known ?? (await scan(segment, after, 0, context));
     seen.set(key, sighting);
     return sighting;
@@ -74,11 +66,13 @@ export async function lookAt<Data, Message extends MessageHashes>(
       records.push(sighting === undefined ? record : withCopies(record, sighting, { nowMs, lagMs }));
     }
     if (segmentIds.length > 0) return { type: 'writes', segmentIds };
+    // Without `lastPosition`, only a loop finds an end in a steady flow of copies.
+    if (!hasEnded && reads.lastPosition === undefined) return UNUSUAL;
     const isSame = records.every((record, i) => record === before[i]);
     return { type: 'quiet', before, records: isSame ? before : records, hasEnded };
   }
 
   const byPair = new Map<Pair<Data, Message>, News>();
   for (const pair of pairs) byPair.set(pair, await newsOf(pair.records));
-  return { news: byPair, hasSeenAnchors };
+  return byPair;
 }

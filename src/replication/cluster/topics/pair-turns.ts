@@ -83,7 +83,7 @@ export class PairTurns<Data, Message extends MessageHashes> {
           await clock.pause();
           this.#startedInRow = 0;
         }
-        await access.run(urgency, () => undefined);
+        await access.untilTurn(urgency);
         line.isScheduled = false;
         this.#startTurns(urgency);
       });

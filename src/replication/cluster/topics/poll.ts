@@ -31,7 +31,9 @@ export async function pollTopic<Data, Message extends MessageHashes>(
   const topic = await catalog.refresh(name, given);
   if (topic === undefined) return { reads: 0, hasEnded: true };
   let count = 0;
-  const reads: Pick<TopicReads<Data>, 'read' | 'get'> = {
+  const { lastPosition } = given;
+  const reads: Omit<TopicReads<Data>, 'facts'> = {
+    ...(lastPosition !== undefined && { lastPosition: (segmentId) => lastPosition.call(given, segmentId) }),
     read(...values) {
       count++;
       return given.read(...values);
@@ -48,8 +50,9 @@ export async function pollTopic<Data, Message extends MessageHashes>(
     if (hasChanged) pair.wake();
     else pair.open?.loop.poll();
   }
-  const { news, hasSeenAnchors } = await lookAt(context, { topic, reads }, polled, hasChanged);
+  // A failover often follows a failure.
+  const news = await lookAt(context, { topic, reads }, polled, hasChanged || topic.isUnreadable);
   const quiet = polled.filter((pair) => pair.takeNews(news.get(pair), startMs));
-  if (hasSeenAnchors) await saveReleases(context, { name, reads, store }, quiet);
+  await saveReleases(context, { name, reads, store }, quiet);
   return { reads: count, hasEnded: news.values().every((one) => one.type !== 'quiet' || one.hasEnded) };
 }

@@ -1,5 +1,5 @@
 /** Reads what follows a position of a segment, for the pairs without a loop. */
-import { isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
+import { hasReached, isAfter, isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import type { BatchFormat } from '../../send-queue/index.js';
 import {
   COPY_BYTES,
@@ -18,6 +18,8 @@ import type { ReadLimit, TopicReads } from '../store.js';
 
 /** A scan holds a slot of the store, so a long row of copies takes several scans. */
 const MAX_READS = 16;
+/** Under a steady flow of batches, no read finds the end. After so many reads, the last position stands for it. */
+const READS_WITHOUT_END = 4;
 
 export interface ScanTools<Data, Message> {
   readonly format: BatchFormat<Data, Message>;
@@ -27,7 +29,7 @@ export interface ScanTools<Data, Message> {
 
 /** One segment within one slot of the store. */
 export interface ScannedSegment<Data> {
-  readonly reads: Pick<TopicReads<Data>, 'read'>;
+  readonly reads: Pick<TopicReads<Data>, 'read' | 'lastPosition'>;
   readonly segmentId: number;
 }
 
@@ -62,10 +64,12 @@ export async function scan<Data, Message>(
   let deletedUpTo: SourcePosition | undefined;
   let isPresent = anchor === undefined;
   let hasEnded = false;
+  let end: SourcePosition | undefined;
   let after = anchor && somewhereBefore(anchor);
   let guessBytes = COPY_BYTES;
   let roomBytes = ownBytes;
   for (let count = 0; count < MAX_READS && !hasEnded && roomBytes >= 0; count++) {
+    if (count === READS_WITHOUT_END) end = (await reads.lastPosition?.(segmentId)) ?? undefined;
     const { limit } = size.limitFor(DIRECT_BYTES, guessBytes);
     const { batches, retention } = await read(after, limit);
     const [first] = batches;
@@ -76,7 +80,7 @@ export async function scan<Data, Message>(
     size.takeResult(limit, sizes);
     guessBytes = sizes.largest + COPY_BYTES;
     deletedUpTo = retention?.deletedUpTo;
-    hasEnded = first === undefined;
+    hasEnded = first === undefined || (end !== undefined && hasReached(batches.at(-1)?.position, end));
     for (const batch of batches) {
       after = batch.position;
       if (anchor !== undefined && !isAfter(after, anchor)) isPresent ||= isSameEntry(after, anchor);

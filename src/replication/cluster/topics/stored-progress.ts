@@ -4,11 +4,15 @@ import { producerKey, type SourcePosition } from '../../../modules/dedup-keys/in
 import type { Segment, StoredProgress } from '../../send-queue/index.js';
 import {
   copiedLivesIn,
+  firstRecord,
   formatProgress,
   isSkipped,
+  type Limits,
   NO_PROGRESS,
+  noProgressIn,
   type Progress,
   parseProgress,
+  type SegmentRecord,
   startingAfter,
   withSkipped,
 } from '../../send-queue/internal.js';
@@ -56,6 +60,24 @@ export async function loadProgress<Data>(
   const record = await readProgress(topic, owner, segment);
   const progress = parseProgress(producerKey(owner.cluster, segment), record);
   return progress === NO_PROGRESS ? undefined : progress;
+}
+
+/** The records for the first turn of a pair, in the order of their segment ids. */
+export async function loadRecords<Data>(
+  topic: TopicReads<Data>,
+  owner: ProgressOwner,
+  { layout, life }: Pick<TopicFacts, 'layout' | 'life'>,
+  { maxReplicaLagMs }: Limits,
+): Promise<{ readonly records: SegmentRecord[]; readonly hasProgress: boolean }> {
+  const records: SegmentRecord[] = [];
+  let hasProgress = true;
+  for (const segment of layoutOf({ ...owner.facts, layout }).segments.values()) {
+    const stored = await loadProgress(topic, owner, segment);
+    hasProgress &&= stored !== undefined;
+    const known = { segment, producer: producerKey(owner.cluster, segment), storeLife: life };
+    records.push(firstRecord({ ...known, progress: stored ?? noProgressIn(life) }, maxReplicaLagMs));
+  }
+  return { records: records.sort((a, b) => a.segment.segmentId - b.segment.segmentId), hasProgress };
 }
 
 export async function hasProgress<Data>(

@@ -23,6 +23,7 @@ import type { View } from './view.js';
 export const DIRECT_BYTES = 256 * 1024;
 /** Each mark costs a check and a save, which all writes since the last mark share. */
 const MARKS_PER_LAG = 2;
+const FRESH_MS = 3_000;
 
 const NO_RELEASE: ReleaseRecord = { marks: [], lasted: undefined };
 
@@ -39,7 +40,7 @@ export interface Sighting<Data> {
   /** The copies from other clusters that follow them. */
   readonly copies: { readonly upTo: SourcePosition; readonly bytes: number } | undefined;
   readonly deletedUpTo: SourcePosition | undefined;
-  /** True if the last read has found nothing. */
+  /** True if the reads include each batch that the segment had before them. */
   readonly hasEnded: boolean;
   /**
    * The batch at `readUpTo`, whose absence can show a restore. If it is `deleted`, each earlier batch is gone too. It is `unread` only if
@@ -61,29 +62,34 @@ export function isPlain({ state, segment, progress, troubles, stray }: SegmentRe
   );
 }
 
-/** The record of a segment that no loop of this process has had. Returns undefined unless the view agrees with the stored progress. */
+/** The record of a segment that no loop of this process has had. It counts only after `withView`. */
 export function firstRecord(
   known: Pick<SegmentRecord, 'segment' | 'producer' | 'storeLife' | 'progress'>,
-  view: View,
-  { nowMs, lagMs }: Moment,
-): SegmentRecord | undefined {
-  const { segment, producer, progress } = known;
-  const shown = view.evidenceOf(keyIn(producer, progress.life), segment.range);
-  const isSame = shown.every((proof) => includes(progress.evidence, proof));
-  if (!isSame || lossesIn(view, { producer, range: segment.range }, progress, () => true) !== undefined)
-    return undefined;
-  const record: SegmentRecord = {
+  lagMs: number,
+): SegmentRecord {
+  const { progress } = known;
+  return {
     ...known,
     state: 'copying',
-    cover: view.coverOf(segment.range),
-    confirmed: progress.cursor,
+    cover: undefined,
+    confirmed: undefined,
     deletableUpTo: releasedUpTo(progress, progress, undefined, lagMs),
     isDrained: false,
     needsCheck: true,
-    release: lagMs === 0 ? undefined : withMark(NO_RELEASE, progress, nowMs, lagMs / MARKS_PER_LAG),
+    release: undefined,
     troubles: undefined,
   };
-  return isPlain(record) ? record : undefined;
+}
+
+/** Takes the first view of the destination. Returns undefined unless it shows exactly the copies that the progress names. */
+export function withView(record: SegmentRecord, view: View, { nowMs, lagMs }: Moment): SegmentRecord | undefined {
+  const { segment, producer, progress } = record;
+  const { range } = segment;
+  const shown = view.evidenceOf(keyIn(producer, progress.life), range);
+  if (!shown.every((proof) => includes(progress.evidence, proof))) return undefined;
+  if (lossesIn(view, { producer, range }, progress, () => true) !== undefined) return undefined;
+  const release = lagMs === 0 ? undefined : withMark(NO_RELEASE, progress, nowMs, lagMs / MARKS_PER_LAG);
+  return { ...record, cover: view.coverOf(range), confirmed: progress.cursor, release };
 }
 
 /** True if a loop must judge what the reads have found: a deletion that can be a loss, or a sign of a restore. */
@@ -170,9 +176,22 @@ export function withSaved(record: SegmentRecord, saved: Progress, lagMs: number)
   return { ...record, saved: saved === progress ? undefined : saved, deletableUpTo };
 }
 
-/** True if a save would release batches. An old cursor alone does no harm, because the windows of the destination drop each repeat. */
+/**
+ * True if a save would release batches, or would be the first sign that the topic has exchanged copies. An old cursor alone does no harm,
+ * because the windows of the destination drop each repeat.
+ */
 export function needsSave({ progress, saved }: SegmentRecord, lagMs: number): boolean {
-  return saved !== undefined && (lagMs === 0 || saved.lasting !== progress.lasting);
+  if (saved === undefined) return false;
+  return (
+    lagMs === 0 || saved.lasting !== progress.lasting || (saved.evidence.length === 0 && progress.evidence.length > 0)
+  );
+}
+
+/** True if a look should also search for a restore: before a release, and just after a batch, which a failover would remove first. */
+export function needsAnchor(record: SegmentRecord, { nowMs, lagMs }: Moment): boolean {
+  const marks = [record.release?.marks.at(-1), record.copies?.mark];
+  const isFresh = marks.some((mark) => mark !== undefined && nowMs < mark.sinceMs + FRESH_MS);
+  return isFresh || lookDueMs(record, lagMs) <= nowMs;
 }
 
 /** When a check of the destination would release batches. */
