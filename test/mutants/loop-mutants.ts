@@ -294,8 +294,8 @@ const ROWS: readonly Row[] = [
   [
     'a request follows a failed one',
     'loop/segment-copier.ts',
-    'attempt.failure === undefined && !attempt.givesWay',
-    '!attempt.givesWay',
+    'const maySend = attempt.outcome === undefined &&',
+    'const maySend =',
     COPYING,
     'requests',
   ],

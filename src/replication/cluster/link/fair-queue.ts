@@ -2,7 +2,7 @@
 import type { Slice, Work } from './work.js';
 
 /** A job of this size counts as a backlog. A topic with smaller jobs may get so many bytes ahead of the backlogs. */
-const BACKLOG_BYTES = 64 * 1024;
+export const BACKLOG_BYTES = 64 * 1024;
 
 interface Entry<Data> {
   readonly work: Work<Data>;

@@ -5,7 +5,7 @@ import { hashKey } from '../../../modules/ring/index.js';
 import { type Outcome, TICK_MS } from '../../../modules/tasks/index.js';
 import type { Alive, Failed } from '../wire/index.js';
 import type { LinkOptions, LinkState } from './options.js';
-import { carry } from './transport.js';
+import type { Transport } from './transport.js';
 
 const BACKOFF = { initialMs: TICK_MS, maxMs: 5_000 };
 /** Each change of the state closes or opens all loops, which one lost probe does not justify. */
@@ -33,6 +33,9 @@ export class Gate<Data> {
 
   constructor(
     private readonly options: LinkOptions<Data>,
+    private readonly transport: Transport<Data>,
+    /** The time that the bytes in flight may need. A probe can wait behind them. */
+    private readonly transferMs: () => number,
     private readonly onOpen: () => void,
   ) {
     this.#startProbing();
@@ -112,13 +115,15 @@ export class Gate<Data> {
   async #ask(): Promise<Outcome<Alive>> {
     const { joinId, greeting } = this.options;
     const job = { kind: 'probe', join: joinId, firstAfter: greeting?.after } as const;
+    const timeoutMs = Math.max(PROBE_TIMEOUT_MS, this.transferMs());
     const outcome = await Promise.race([
-      carry(this.options, [{ job, batches: [] }]),
-      this.options.clock.sleep(PROBE_TIMEOUT_MS),
+      this.transport.carry([{ job, batches: [] }]),
+      this.options.clock.sleep(timeoutMs),
     ]);
-    if (outcome === undefined) return { cause: new Error(`send has not answered for ${PROBE_TIMEOUT_MS / 1000} s`) };
+    if (outcome === undefined)
+      return { cause: new Error(`send has not answered for ${Math.round(timeoutMs / 1000)} s`) };
     if ('cause' in outcome) return outcome;
-    const answer = outcome.value[0] as Alive | Failed;
+    const answer = outcome.value.answers[0] as Alive | Failed;
     if (answer.type === 'failed') return { cause: new Error(`the peer has failed: ${answer.reason}`) };
     if (greeting !== undefined) greeting.after = undefined;
     return { value: answer };

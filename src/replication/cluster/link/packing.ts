@@ -1,11 +1,15 @@
 /** Chooses the slices of the next request, and divides a failed request to find its fault. */
+import { SMALL_BYTES } from '../../send-queue/internal.js';
+import { MAX_JOBS, SLOW_MS } from '../wire/index.js';
 import type { FairQueue } from './fair-queue.js';
 import type { Slice } from './work.js';
 
 /** With one run for each copy, the header still stays within its limit. */
 const MAX_COPIES = 2 ** 14;
-/** A job up to this size adds little to the time of the requests in flight. */
-export const SMALL_BYTES = 16 * 1024;
+/** Each job costs the peer at least one call of its store. */
+export const MOST_JOBS = MAX_JOBS / 4;
+/** A receiver works on so many topics at a time. */
+const LEAST_JOBS = 8;
 
 export interface Packed<Data> {
   readonly slices: readonly Slice<Data>[];
@@ -43,6 +47,17 @@ export function pack<Data>(
     if (isFull || travelsAlone) return { slices, isFull };
   }
   return { slices, isFull: false };
+}
+
+/**
+ * The limit for the jobs of the next request, after a response to `jobs` jobs. The response waits for all of them. A request that a slow
+ * store keeps for too long seems to hang, and its retry would only add to the work of that store.
+ */
+export function maxJobsAfter(maxJobs: number, jobs: number, delayMs: number): number {
+  const fitting = Math.floor(jobs * Math.min(2, SLOW_MS / delayMs));
+  if (delayMs < SLOW_MS) return Math.min(MOST_JOBS, Math.max(maxJobs, fitting));
+  // A single job is slow for another reason than the number of jobs.
+  return jobs === 1 ? maxJobs : Math.max(LEAST_JOBS, Math.min(maxJobs, fitting));
 }
 
 /** The smaller requests that replace a failed request. There are none if the request had only one job with at most one copy. */

@@ -1,15 +1,16 @@
 /** The parts of a link: one gate, one lane for the loops and exchanges, and one lane for the checks of quiet topics. */
 import type { PeerState } from '../../../modules/merge-rule/internal.js';
 import type { DescribedSource } from '../../send-queue/index.js';
-import { REQUESTS_IN_FLIGHT, RoundTrip } from '../../send-queue/internal.js';
-import type { ClusterRequest, ClusterResponse } from '../options.js';
+import { REQUESTS_IN_FLIGHT, RequestSize } from '../../send-queue/internal.js';
 import type { TopicId } from '../store.js';
 import type { Creation, Described, Exchanged, Failed, Job, Listed, ListJob, Refusal } from '../wire/index.js';
 import { ByteRate } from './byte-rate.js';
 import { type Carrier, type DestinationEvents, describeJob, LinkDestination, WITHDRAWN } from './destination.js';
 import { Gate } from './gate.js';
 import type { LinkOptions, LinkState } from './options.js';
+import { HANG_MS } from './patience.js';
 import { RequestLane } from './request-lane.js';
+import { Transport } from './transport.js';
 import { Flow, SmallWork, type Work } from './work.js';
 
 export class PeerLink<Data> {
@@ -21,29 +22,33 @@ export class PeerLink<Data> {
   /** Checks have their own request in flight, so that neither kind of work can crowd out the other. */
   readonly #checks: RequestLane<Data>;
   readonly #carrier: Carrier<Data>;
-  readonly #roundTrip = new RoundTrip();
   readonly #open = new Set<Work<Data>>();
 
   /** Probes the peer, unless the link is paused at once. */
-  constructor(private readonly given: LinkOptions<Data>) {
-    const options: LinkOptions<Data> = { ...given, send: (request) => this.#send(request) };
-    const { clock } = options;
-    this.#gate = new Gate(options, () => {
+  constructor(private readonly options: LinkOptions<Data>) {
+    const { clock, now } = options;
+    const transport = new Transport(options);
+    const transferMs = () => Math.min(HANG_MS, this.#copies.transferMs + this.#checks.transferMs);
+    this.#gate = new Gate(options, transport, transferMs, () => {
       this.#copies.schedule();
       this.#checks.schedule();
     });
+    const parts = { clock, transport, transferMs, gate: this.#gate, size: new RequestSize(options.maxRequestBytes) };
     this.#rate = new ByteRate(options.maxBytesPerSecond, clock, () => this.#copies.schedule());
-    this.#copies = new RequestLane(options, this.#gate, this.#rate, {
+    const copies = new RequestLane(parts, this.#rate, {
       maxLarge: 3,
       hasSparePlace: true,
       fewJobs: REQUESTS_IN_FLIGHT,
     });
+    this.#copies = copies;
     const noRate = new ByteRate(undefined, clock, () => this.#checks.schedule());
-    this.#checks = new RequestLane(options, this.#gate, noRate, { maxLarge: 1, hasSparePlace: false, fewJobs: 0 });
+    this.#checks = new RequestLane(parts, noRate, { maxLarge: 1, hasSparePlace: false, fewJobs: 0 });
     this.#carrier = {
-      roundTripMs: () => this.#roundTrip.ms,
-      quickBytes: () => this.#copies.quickBytes,
-      submit: (create) => this.#submit(this.#copies, create),
+      // A second call waits in the lane, so that its first slice can follow the last slice of the first call.
+      windowBytes: () => Math.max(options.maxRequestBytes, copies.windowBytes),
+      roundTripMs: () => transport.roundTrip.ms,
+      now,
+      submit: (create) => this.#submit(copies, create),
     };
   }
 
@@ -101,23 +106,12 @@ export class PeerLink<Data> {
     for (const work of this.#open) work.fail(WITHDRAWN);
   }
 
-  /** The time of a request with copies includes a transaction, so only the others show the distance. */
-  #send(request: ClusterRequest<Data>): Promise<ClusterResponse> {
-    const { send, now, clock } = this.given;
-    if (request.batches.length > 0) return send(request);
-    const startMs = now();
-    return Promise.resolve(send(request)).then((response) => {
-      this.#roundTrip.take(Math.max(0, now() - startMs), clock.nowMs);
-      return response;
-    });
-  }
-
   #ask<Result>(lane: RequestLane<Data>, job: Job): Promise<Result> {
     return this.#submit<Result>(lane, (onDone) => new SmallWork(new Flow(), job, onDone));
   }
 
   #submit<Result>(lane: RequestLane<Data>, create: (onDone: (result: Result) => void) => Work<Data>): Promise<Result> {
-    const { clock } = this.given;
+    const { clock } = this.options;
     const sinceMs = clock.nowMs;
     return new Promise((resolve) => {
       const work = create((result) => {

@@ -1,27 +1,41 @@
 /** Carries the jobs of one queue: it keeps a few requests in flight, and repeats those that fail or hang. */
 import { messageOf } from '../../../modules/errors.js';
 import { TICK_MS } from '../../../modules/tasks/index.js';
+import {
+  CAREFUL_GROWTH,
+  hasUsedLimit,
+  LEAST_BYTES,
+  type RequestSize,
+  SendWindow,
+  type SizedRequest,
+  SMALL_BYTES,
+} from '../../send-queue/internal.js';
 import { type Answer, type Failed, failed } from '../wire/index.js';
 import type { ByteRate } from './byte-rate.js';
 import { FairQueue } from './fair-queue.js';
 import type { Gate } from './gate.js';
-import { JobLimit } from './job-limit.js';
-import type { LinkOptions } from './options.js';
-import { halvesOf, type Packed, pack, SMALL_BYTES } from './packing.js';
-import { RequestLimit, type SizedRequest } from './request-limit.js';
+import type { LinkClock } from './options.js';
+import { halvesOf, MOST_JOBS, maxJobsAfter, type Packed, pack } from './packing.js';
+import { HANG_MS, LEAST_PATIENCE_MS, patienceMs } from './patience.js';
 import { SlowTopics } from './slow-topics.js';
-import { carry } from './transport.js';
+import type { Transport } from './transport.js';
 import type { Slice, Work } from './work.js';
 
-/** A request seems to hang after this time. By then, the receiver knows which topic is slow, and answers the repeated request without it. */
-const PATIENCE_MS = 2_000;
-/** A single copy or job that hangs for so long fails. */
-const HANG_MS = 30_000;
 /** The pause of a job that the peer was too busy for grows with the time for which that job has waited. */
 const BUSY_PAUSE = { leastMs: 2 * TICK_MS, partOfTime: 1 / 8 };
 
+/** What the lanes of one link share. */
+interface LinkParts<Data> {
+  readonly clock: LinkClock;
+  readonly gate: Gate<Data>;
+  readonly transport: Transport<Data>;
+  readonly size: RequestSize;
+  /** The time that the bytes in flight of all lanes may need, up to `HANG_MS`. */
+  transferMs(): number;
+}
+
 interface Places {
-  /** The requests with any number of jobs that may be in flight. They may have the bytes of so many requests of the quick size. */
+  /** The requests with any number of jobs that may be in flight. They may have the bytes of so many windows. */
   readonly maxLarge: number;
   /** True if one more request with only small jobs may be in flight. */
   readonly hasSparePlace: boolean;
@@ -31,8 +45,12 @@ interface Places {
 
 interface Flight<Data> extends SizedRequest {
   readonly slices: readonly Slice<Data>[];
+  /** True if the limit has kept something out of the request. */
+  readonly isFull: boolean;
   readonly isRetry: boolean;
   readonly isSpare: boolean;
+  /** The size that got through at its start. */
+  readonly safeBytes: number;
   readonly sinceMs: number;
   /** Infinite once the request has been found late. */
   patienceMs: number;
@@ -44,8 +62,9 @@ export class RequestLane<Data> {
     this.#queue.add(work);
     this.schedule();
   });
-  readonly #limit: RequestLimit;
-  readonly #jobLimit = new JobLimit();
+  /** Checks need no transaction, so their times would make each request with copies look late in a shared window. */
+  readonly #window = new SendWindow();
+  /** The requests that are neither answered nor given up. */
   readonly #flights = new Set<Flight<Data>>();
   /** The halves of failed requests. */
   readonly #retries: (readonly Slice<Data>[])[] = [];
@@ -53,21 +72,24 @@ export class RequestLane<Data> {
   readonly #busySinceMs = new WeakMap<Work<Data>, number>();
   /** For each job, the slice that was sent last, until it is answered. The answer to another slice would confirm the wrong copies. */
   readonly #openSlices = new WeakMap<Work<Data>, Slice<Data>>();
+  #maxJobs = MOST_JOBS;
   #lastElapsedMs = 0;
   #isScheduled = false;
   #isWatching = false;
 
   constructor(
-    private readonly options: LinkOptions<Data>,
-    private readonly gate: Gate<Data>,
+    private readonly link: LinkParts<Data>,
     private readonly rate: ByteRate,
     private readonly places: Places,
-  ) {
-    this.#limit = new RequestLimit(options.maxRequestBytes);
+  ) {}
+
+  get windowBytes(): number {
+    return this.#window.bytes;
   }
 
-  get quickBytes(): number {
-    return this.#limit.quickBytes;
+  /** The time that the bytes in flight may need. */
+  get transferMs(): number {
+    return this.#window.msFor(sum([...this.#flights], 'bytes'));
   }
 
   add(work: Work<Data>): void {
@@ -78,7 +100,7 @@ export class RequestLane<Data> {
   schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.options.clock.start(async () => {
+    this.link.clock.start(async () => {
       await undefined;
       this.#isScheduled = false;
       while (this.#sendNext());
@@ -90,13 +112,14 @@ export class RequestLane<Data> {
     const flights = [...this.#flights];
     const jobCount = flights.reduce((count, { slices }) => count + slices.length, 0);
     const freePlaces = Math.max(maxLarge + Number(hasSparePlace) - flights.length, fewJobs - jobCount);
-    if (!this.gate.isOpen || freePlaces <= 0) return false;
+    if (!this.link.gate.isOpen || freePlaces <= 0) return false;
     if ((this.#retries[0] ?? this.#queue.peek()) === undefined || !this.rate.allowsRequest()) return false;
 
-    const limit = this.#limit.bytes;
-    const { quickBytes } = this.#limit;
+    const windowBytes = this.#window.bytes;
+    const { size, clock } = this.link;
+    const limit = Math.min(windowBytes, size.maxBytes, Math.max(LEAST_BYTES, size.bytes));
     const bytesBefore = sum(flights, 'bytes');
-    const isCrowded = freePlaces <= Number(hasSparePlace) || bytesBefore + limit > maxLarge * quickBytes;
+    const isCrowded = freePlaces <= Number(hasSparePlace) || bytesBefore + limit > maxLarge * windowBytes;
     if (isCrowded && flights.some(({ isSpare }) => isSpare)) return false;
     // The search for one bad job must leave room for the other topics.
     const mayRetry = flights.filter(({ isRetry }) => isRetry).length < Math.max(1, maxLarge - 1);
@@ -104,64 +127,62 @@ export class RequestLane<Data> {
     if (retry?.length === 0) return true;
     const { slices, isFull }: Packed<Data> =
       retry === undefined
-        ? pack(this.#queue, Math.min(limit, this.rate.bytesPerTick), this.#jobLimit.jobs, isCrowded)
+        ? pack(this.#queue, Math.min(limit, this.rate.bytesPerTick), this.#maxJobs, isCrowded)
         : { slices: retry, isFull: false };
     if (slices.length === 0) return false;
 
-    const hangs = Math.min(...slices.map(({ work }) => work.flow.hangs));
     const flight = {
       slices,
       limit,
-      quickBytes,
+      windowBytes,
+      safeBytes: size.bytes,
       bytesBefore,
       bytes: sum(slices, 'bytes'),
       isFull: isFull && limit <= this.rate.bytesPerTick,
       isRetry: retry !== undefined,
       isSpare: isCrowded,
-      sinceMs: this.options.clock.nowMs,
-      patienceMs: Math.max(PATIENCE_MS * 2 ** hangs, Math.min(HANG_MS, 3 * this.#lastElapsedMs)),
+      sinceMs: clock.nowMs,
+      patienceMs: Number.POSITIVE_INFINITY,
     };
     this.rate.spend(sum(slices, 'batchBytes'));
     for (const slice of slices) this.#openSlices.set(slice.work, slice);
     this.#flights.add(flight);
-    this.options.clock.start(() => this.#fly(flight));
-    if (!this.#isWatching) this.options.clock.start(() => this.#watch());
+    const hangs = Math.min(...slices.map(({ work }) => work.flow.hangs));
+    flight.patienceMs = patienceMs(this.link.transferMs(), this.#lastElapsedMs, hangs);
+    clock.start(() => this.#fly(flight));
+    if (!this.#isWatching) this.link.clock.start(() => this.#watch());
     return true;
   }
 
   async #fly(flight: Flight<Data>): Promise<void> {
     const jobs = flight.slices.map((slice) => slice.work.load(slice));
-    const { clock, now } = this.options;
-    const startMs = now();
-    const outcome = await carry(this.options, jobs);
-    const elapsedMs = Math.max(0, now() - startMs, clock.nowMs - flight.sinceMs - TICK_MS);
-    // A peer that has tried no job answers at once, which says nothing about the time of its work.
-    const isTimed = 'value' in outcome && !outcome.value.every((answer) => answer.type === 'failed' && answer.isBusy);
-    if (isTimed) {
-      // A request that was given up has waited for a slow topic, and says nothing about the next one.
-      if (this.#flights.has(flight)) this.#lastElapsedMs = elapsedMs;
-      this.#jobLimit.takeResponse(jobs.length, elapsedMs);
-    }
-    if (!this.#flights.has(flight)) {
-      if ('value' in outcome) this.#takeLate(flight, outcome.value, isTimed ? elapsedMs : undefined);
-      return;
-    }
+    const { transport, gate } = this.link;
+    const outcome = await transport.carry(jobs);
     if ('cause' in outcome) {
+      if (!this.#flights.has(flight)) return;
       // The request keeps its place until the probe has ended, so that a dead peer gets no further requests meanwhile.
       flight.patienceMs = Number.POSITIVE_INFINITY;
       const failure = failed(`send has failed, while other requests succeed: ${messageOf(outcome.cause)}`);
-      this.gate.verify((isPeerWell) => this.#repeat(flight, isPeerWell, failure));
+      gate.verify((isPeerWell) => this.#repeat(flight, isPeerWell, failure));
       return;
     }
-    this.#flights.delete(flight);
-    if (isTimed) this.#measure(flight, outcome.value, elapsedMs);
-    for (const [i, slice] of flight.slices.entries()) this.#take(slice, outcome.value[i] as Answer);
+    const { answers, elapsedMs } = outcome.value;
+    // A peer that has tried no job answers at once, which says nothing about the time of its work.
+    const isTimed = !answers.every((answer) => answer.type === 'failed' && answer.isBusy);
+    if (isTimed) this.#maxJobs = maxJobsAfter(this.#maxJobs, jobs.length, transport.roundTrip.delayOf(elapsedMs));
+    if (!this.#flights.delete(flight)) return this.#takeLate(flight, answers, isTimed ? elapsedMs : undefined);
+    if (isTimed) {
+      this.#lastElapsedMs = elapsedMs;
+      this.#measure(flight, answers, elapsedMs);
+    }
+    for (const [i, slice] of flight.slices.entries()) this.#take(slice, answers[i] as Answer);
     this.schedule();
   }
 
   /** A job that is still held back need not be sent again. */
   #takeLate(flight: Flight<Data>, answers: readonly Answer[], elapsedMs: number | undefined): void {
-    this.#limit.takeLateResponse(flight);
+    // The request has reached the peer, so its size was no obstacle.
+    if (hasUsedLimit(flight)) this.link.size.growTo(flight.safeBytes);
     const awaited: [Slice<Data>, Answer][] = [];
     // All leave their lines first, because each answer sends the next job of its line.
     for (const [i, slice] of flight.slices.entries()) {
@@ -177,7 +198,12 @@ export class RequestLane<Data> {
     // Jobs without copies are quicker than any write, so their time says nothing about a request with copies.
     if (!flight.isFull && flight.slices.every(({ count }) => count === 0)) return;
     const waitedMs = Math.max(...flight.slices.map((slice, i) => waitOf(slice, answers[i] as Answer)));
-    this.#limit.takeResponse(flight, elapsedMs, waitedMs);
+    const { size, clock } = this.link;
+    // Smaller requests would need even more transactions. So that wait only keeps further large requests back.
+    const countedMs = flight.windowBytes > size.maxBytes ? elapsedMs : Math.max(0, elapsedMs - waitedMs);
+    const isPrompt = this.#window.takeResponse(flight, countedMs, clock.nowMs);
+    // A request from before a failure must not undo the effect of that failure.
+    if (isPrompt && flight.isFull && flight.safeBytes <= size.bytes) size.growTo(flight.limit * CAREFUL_GROWTH);
   }
 
   #take(slice: Slice<Data>, answer: Answer): void {
@@ -185,7 +211,7 @@ export class RequestLane<Data> {
     if (work.isDone || this.#openSlices.get(work) !== slice) return;
     if (answer.type === 'failed') {
       // If the peer's whole store is down, that is one failure of the link, and not one for each topic.
-      this.gate.verify((isPeerWell) => (isPeerWell ? this.#takeFailure(work, answer) : this.add(work)));
+      this.link.gate.verify((isPeerWell) => (isPeerWell ? this.#takeFailure(work, answer) : this.add(work)));
       return;
     }
     this.#busySinceMs.delete(work);
@@ -200,7 +226,7 @@ export class RequestLane<Data> {
     if (work.isDone) return;
     const { question } = work.flow;
     if (failure.isBusy && question !== undefined) return this.#slowTopics.hold(work, question);
-    const { clock } = this.options;
+    const { clock } = this.link;
     const sinceMs = this.#busySinceMs.get(work) ?? clock.nowMs;
     const waitedMs = clock.nowMs - sinceMs;
     if (!failure.isBusy || waitedMs >= HANG_MS) return this.#fail(work, failure);
@@ -228,7 +254,8 @@ export class RequestLane<Data> {
     }
     const isAlone = flight.slices.length === 1;
     const halves = halvesOf(slices);
-    if (!flight.isRetry && halves.length > 0) this.#limit.takeFailure(flight);
+    const isSizeSuspect = !flight.isRetry && halves.length > 0 && hasUsedLimit(flight);
+    if (isSizeSuspect) this.link.size.takeFailure(Math.min(flight.bytes, flight.limit));
     if (isAlone) first.work.flow.isSuspect = true;
     if (failure === undefined) this.#repeatHung(slices);
     else if (halves.length > 0) this.#retries.push(...halves);
@@ -256,9 +283,9 @@ export class RequestLane<Data> {
   }
 
   async #watch(): Promise<void> {
-    const { clock } = this.options;
+    const { clock } = this.link;
     this.#isWatching = true;
-    while (this.#flights.size > 0 && !this.gate.isClosed) {
+    while (this.#flights.size > 0 && !this.link.gate.isClosed) {
       await clock.sleep(TICK_MS);
       for (const flight of this.#flights) {
         const waitedMs = clock.nowMs - flight.sinceMs;
@@ -272,10 +299,10 @@ export class RequestLane<Data> {
   #doubt(flight: Flight<Data>, waitedMs: number): void {
     flight.patienceMs = Number.POSITIVE_INFINITY;
     const problem = `send has not answered for ${waitedMs / 1000} s, while other requests succeed`;
-    this.gate.verify((isPeerWell) => {
+    this.link.gate.verify((isPeerWell) => {
       if (!this.#flights.has(flight)) return;
-      if (isPeerWell && waitedMs < HANG_MS && this.gate.peerDelayMs >= waitedMs / 2) {
-        flight.patienceMs = waitedMs + PATIENCE_MS;
+      if (isPeerWell && waitedMs < HANG_MS && this.link.gate.peerDelayMs >= waitedMs / 2) {
+        flight.patienceMs = waitedMs + LEAST_PATIENCE_MS;
         return;
       }
       if (flight.slices.length === 1) for (const { work } of flight.slices) work.flow.hangs++;

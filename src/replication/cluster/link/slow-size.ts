@@ -1,19 +1,26 @@
 /** The size of the next slice of a topic whose transactions are slow. It grows as long as their time does not come from their bytes. */
+import { BACKLOG_BYTES } from './fair-queue.js';
 
-/** A store that is slow for each byte must get the chance to show that. */
-const FIRST_BYTES = 64 * 1024;
 /** If twice the bytes take this much longer, about half of the time comes from the bytes. */
 const MAX_SLOWDOWN = 1.5;
 
-export class SlowSize {
-  bytes = FIRST_BYTES;
-  #lastMs = Number.POSITIVE_INFINITY;
+export interface SlowSize {
+  readonly bytes: number;
+  /** The time of the last transaction that has had at most this size. */
+  readonly lastMs: number;
+}
 
-  takeTransaction(slice: { readonly bytes: number; readonly count: number }, ms: number): void {
-    // Such a slice was on its way before the topic was found slow.
-    if (slice.bytes > this.bytes && slice.count > 1) return;
-    const isSlower = ms > this.#lastMs * MAX_SLOWDOWN;
-    this.#lastMs = ms;
-    this.bytes = isSlower ? Math.max(FIRST_BYTES, this.bytes / 2) : Math.max(this.bytes, 2 * slice.bytes);
-  }
+/** A store that is slow for each byte must get the chance to show that. */
+export const FIRST_SLOW_SIZE: SlowSize = { bytes: BACKLOG_BYTES, lastMs: Number.POSITIVE_INFINITY };
+
+export function slowSizeAfter(
+  size: SlowSize,
+  slice: { readonly bytes: number; readonly count: number },
+  ms: number,
+): SlowSize {
+  // Such a slice was on its way before the topic was found slow.
+  if (slice.bytes > size.bytes && slice.count > 1) return size;
+  const isSlower = ms > size.lastMs * MAX_SLOWDOWN;
+  const bytes = isSlower ? Math.max(BACKLOG_BYTES, size.bytes / 2) : Math.max(size.bytes, 2 * slice.bytes);
+  return { bytes, lastMs: ms };
 }

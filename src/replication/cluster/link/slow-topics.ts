@@ -3,7 +3,7 @@
  * time. After a refusal, a job without batches finds out when the topic is free.
  */
 import { type Answer, type Job, SLOW_MS } from '../wire/index.js';
-import { SlowSize } from './slow-size.js';
+import { FIRST_SLOW_SIZE, slowSizeAfter } from './slow-size.js';
 import { Flow, type Slice, SmallWork, type Work } from './work.js';
 
 interface Line<Data> {
@@ -67,9 +67,9 @@ export class SlowTopics<Data> {
       return;
     }
     if (slowMs !== undefined && flow.slowSize !== undefined) {
-      flow.slowSize.takeTransaction(slice, slowMs);
+      flow.slowSize = slowSizeAfter(flow.slowSize, slice, slowMs);
     } else if (slowMs !== undefined && slowMs >= SLOW_MS) {
-      flow.slowSize = new SlowSize();
+      flow.slowSize = FIRST_SLOW_SIZE;
       this.#lineOf(flow);
     }
     this.add(work);

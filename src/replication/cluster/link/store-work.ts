@@ -22,6 +22,7 @@ import {
   type Stored,
   type StoreJob,
 } from '../wire/index.js';
+import { BACKLOG_BYTES } from './fair-queue.js';
 import type { Flow, Slice, Work } from './work.js';
 
 export interface Copied {
@@ -30,6 +31,8 @@ export interface Copied {
   readonly answers: readonly CopyAnswer[];
   /** Set if the peer has confirmed all copies in `answers`, and has rejected the next copy. */
   readonly rejection: string | undefined;
+  /** True if a slice was sent more than once. A request without a response may have stored its copies. */
+  readonly wasRetried: boolean;
 }
 
 export interface StoreEvents {
@@ -42,9 +45,6 @@ export interface StoreEvents {
   onDone(result: Copied | Refusal | Failed): void;
 }
 
-/** A smaller job is refused if it comes too early. Sending it again costs less than a wait for a job that may be lost. */
-const BYTES_TO_WAIT = 64 * 1024;
-
 export class StoreWork<Data> implements Work<Data> {
   readonly number: number;
   readonly hasCopies = true;
@@ -56,8 +56,8 @@ export class StoreWork<Data> implements Work<Data> {
   readonly #isEarly: boolean;
   readonly #answers: CopyAnswer[] = [];
   #rejection: string | undefined;
-  /** How often the first of those copies has been sent. */
-  #sends = 0;
+  /** The slices that were sent, less the slices that were answered. */
+  #unanswered = 0;
 
   constructor(
     readonly flow: Flow,
@@ -90,9 +90,10 @@ export class StoreWork<Data> implements Work<Data> {
     const runs = firstOfRuns(this.#runs, count);
     const batches: Data[] = [];
     for (const run of runs) for (const batch of run.batches) batches.push(dataOf(batch));
-    this.#sends++;
+    this.#unanswered++;
     if (bytes >= this.bytes) this.events.onSent();
-    const mayWait = (this.#isEarly && bytes >= BYTES_TO_WAIT) || undefined;
+    // A smaller job is refused if it comes too early. Sending it again costs less than a wait for a job that may be lost.
+    const mayWait = (this.#isEarly && bytes >= BACKLOG_BYTES) || undefined;
     return { job: { ...this.#job, runs: runs.map(runOf), mayWait }, batches };
   }
 
@@ -114,16 +115,13 @@ export class StoreWork<Data> implements Work<Data> {
     if (earlierLife !== undefined) this.events.onEarlierLife(earlierLife);
     const sent = firstOfRuns(this.#runs, slice.count);
     const start = this.#answers.length;
-    // An earlier request without a response has probably stored a duplicate. The loop would take it for the copy of a second sender.
-    const ofDuplicate = this.#sends > 1 ? 'stored' : 'duplicate';
-    this.#sends = 0;
-    for (const [i, given] of answers.entries()) {
-      const answer = given === 'duplicate' ? ofDuplicate : given;
+    const wasRetried = --this.#unanswered > 0;
+    for (const [i, answer] of answers.entries()) {
       for (let left = sent[i]?.batches.length ?? 0; left > 0; left--) this.#answers.push(answer);
     }
     const isConfirmed = answers.every((answer) => answer === 'stored' || answer === 'duplicate');
     if (!isConfirmed || (rejected === undefined && answers.length < sent.length)) {
-      this.#finish({ type: 'copied', answers: this.#answers, rejection: undefined });
+      this.#finish({ type: 'copied', answers: this.#answers, rejection: undefined, wasRetried });
       return;
     }
     if (rejected !== undefined) {
@@ -135,7 +133,7 @@ export class StoreWork<Data> implements Work<Data> {
     this.bytes -= slice.bytes;
     if (this.#runs.length > 0) return;
     this.flow.isSuspect = false;
-    this.#finish({ type: 'copied', answers: this.#answers, rejection: this.#rejection });
+    this.#finish({ type: 'copied', answers: this.#answers, rejection: this.#rejection, wasRetried });
   }
 
   #finish(result: Copied | Refusal | Failed): void {

@@ -1,27 +1,22 @@
 /** The requests of one segment that are in flight. Further requests fill a long link, but must not queue up before a slow link or store. */
-import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { CopyAnswer } from '../receiver/messages.js';
-import { Crowding } from './crowding.js';
 import type { MemoryUser } from './memory.js';
+import { type Moment, msBetween } from './moment.js';
 import type { RequestKind } from './overtaking.js';
+import { QUICK_MS } from './request-size.js';
 import type { Distance, LoopParts } from './shared.js';
 
-/** A response within this time is far from any usual timeout. */
-const QUICK_MS = 500;
-const SLOW_MS = 1_000;
 /** A request of this part of the largest size counts as large. */
-export const LARGE_PART = 3 / 4;
-/** One large request, and a small one beside it. */
-const LEAST_WIDTH = 1.25;
+const LARGE_PART = 3 / 4;
 /** No process sends much faster. */
 const FAST_BYTES_PER_MS = 1_000_000;
 
 export interface Flight {
   readonly bytes: number;
   readonly kind: RequestKind;
-  readonly startMs: number;
-  /** The requests that were in flight at its start. */
-  readonly before: number;
+  readonly start: Moment;
+  /** True if another request was in flight at its start. */
+  readonly isEarly: boolean;
   /** True while no other request has been in flight beside it. */
   isAlone: boolean;
 }
@@ -29,13 +24,11 @@ export interface Flight {
 export class Flights {
   /** The oldest first. */
   readonly #flights = new Set<Flight>();
+  /** The sum of `#flights`. */
   #bytes = 0;
-  /** The bytes that may be in flight, in units of the largest request. */
-  #width: number;
-  /** False after a request that was slow, or was not stored whole. */
-  #isInTime = true;
-  readonly #crowding: Crowding;
-  /** The requests from the first one that has overtaken another, until none is in flight. */
+  /** The time of the last response. Infinite after a request that was not stored whole. */
+  #lastMs: number | undefined;
+  /** The requests from the first one that has overtaken another. Undefined while none is in flight. */
   #refused: { readonly kind: RequestKind; bytes: number } | undefined;
 
   constructor(
@@ -43,10 +36,7 @@ export class Flights {
       readonly destination: Distance;
     },
     private readonly size: { readonly bytes: number },
-  ) {
-    this.#crowding = new Crowding(loop.destination);
-    this.#width = Math.max(LEAST_WIDTH, (loop.destination.quickBytes ?? 0) / loop.settings.maxRequestBytes);
-  }
+  ) {}
 
   get bytes(): number {
     return this.#bytes;
@@ -59,17 +49,20 @@ export class Flights {
   hasRoom({ heldBytes, hasBacklog }: Pick<MemoryUser, 'heldBytes' | 'hasBacklog'>, nowMs: number): boolean {
     const [oldest] = this.#flights;
     if (oldest === undefined) return true;
-    if (!this.#isInTime || nowMs - oldest.startMs > SLOW_MS) return false;
-    const nextBytes = Math.min(this.size.bytes, heldBytes - this.#bytes);
-    const kind = this.#kindOf(nextBytes);
+    const kind = this.#kindOf(heldBytes - this.#bytes);
     const { settings, overtaking, destination } = this.loop;
     if (this.count >= settings.maxRequestsInFlight || !overtaking.allows(kind, nowMs)) return false;
+    const { windowBytes, roundTripMs = 0 } = destination;
+    const responseMs = Math.max(this.#lastMs ?? 0, msBetween(oldest.start, this.#momentAt(nowMs)));
+    const workMs = Math.max(0, responseMs - roundTripMs);
+    // A further request would wait for as long again, and both together would no longer be quick.
+    if (2 * workMs > QUICK_MS) return false;
     // The next read of a backlog fills a small request.
-    if (kind === 'small' && (hasBacklog || !this.#crowding.allowsOverlap(this.count, oldest.startMs, nowMs)))
-      return false;
+    if (kind === 'small')
+      return !hasBacklog && this.#lastMs !== undefined && allowsOverlap(this.count, workMs, roundTripMs);
     // One request travels while the destination stores another. More are useful only to fill the way between them.
-    const usefulBytes = 2 * this.size.bytes + (destination.roundTripMs ?? Number.POSITIVE_INFINITY) * FAST_BYTES_PER_MS;
-    return this.#bytes + nextBytes <= Math.min(usefulBytes, this.#width * this.size.bytes);
+    const usefulBytes = this.size.bytes + Math.min(roundTripMs * FAST_BYTES_PER_MS, overtaking.orderedBytes);
+    return this.#bytes <= Math.min(usefulBytes, windowBytes);
   }
 
   /** The kind is the one that `hasRoom` has assumed. With large batches, even a full request can be much smaller than its limit. */
@@ -77,8 +70,8 @@ export class Flights {
     const flight = {
       bytes,
       kind: this.#kindOf(Math.max(bytes, heldBytes - this.#bytes)),
-      startMs: nowMs,
-      before: this.count,
+      start: this.#momentAt(nowMs),
+      isEarly: this.count > 0,
       isAlone: this.count === 0,
     };
     for (const other of this.#flights) other.isAlone = false;
@@ -88,42 +81,35 @@ export class Flights {
   }
 
   end(flight: Flight, result: 'failed' | CopyAnswer, nowMs: number): void {
+    const { overtaking } = this.loop;
+    const { kind, bytes, start, isEarly, isAlone } = flight;
     this.#flights.delete(flight);
-    this.#bytes -= flight.bytes;
-    if (result === 'stored') this.#takeConfirmed(flight, nowMs);
-    else this.#isInTime = false;
-    if (result === 'failed') this.#takeFailure(flight, nowMs);
-    if (result === 'gap' && flight.before > 0) this.#takeOvertaking(flight, nowMs);
+    this.#bytes -= bytes;
+    this.#lastMs = result === 'stored' ? msBetween(start, this.#momentAt(nowMs)) : Number.POSITIVE_INFINITY;
+    if (result === 'stored') overtaking.takeConfirmed(bytes, isEarly);
+    // A store without locks can fail one of two requests that meet.
+    if (result === 'failed' && !isAlone) overtaking.takeRefused(kind, bytes, nowMs);
+    if (result === 'gap' && isEarly) {
+      this.#refused ??= { kind, bytes: 0 };
+      this.#refused.bytes += bytes;
+      overtaking.takeRefused(this.#refused.kind, this.#refused.bytes, nowMs);
+    }
     if (this.count === 0) this.#refused = undefined;
   }
 
-  #takeConfirmed({ bytes, kind, startMs, before }: Flight, nowMs: number): void {
-    this.loop.overtaking.takeConfirmed(bytes);
-    const elapsedMs = nowMs - startMs;
-    this.#crowding.takeResponse(elapsedMs, kind === 'small' ? before : 0, nowMs);
-    this.#isInTime = elapsedMs <= SLOW_MS;
-    if (!this.#isInTime) this.#width = Math.max(LEAST_WIDTH, this.#width / 2);
-    if (elapsedMs > QUICK_MS || this.size.bytes === 0) return;
-    // The link has carried this request in that time, so it carries a few times as much within a quick time.
-    const growth = elapsedMs <= TICK_MS ? 3 : 1;
-    const usedWidth = (this.#bytes + bytes) / this.size.bytes;
-    if (usedWidth + 1 >= this.#width) this.#width += (growth * bytes) / this.size.bytes;
-  }
-
-  /** A store without locks can fail one of two requests that meet. */
-  #takeFailure({ kind, bytes, isAlone }: Flight, nowMs: number): void {
-    this.#width = LEAST_WIDTH;
-    if (!isAlone) this.loop.overtaking.takeRefused(kind, bytes, nowMs);
-  }
-
-  #takeOvertaking({ kind, bytes }: Flight, nowMs: number): void {
-    this.#refused ??= { kind, bytes: 0 };
-    this.#refused.bytes += bytes;
-    this.loop.overtaking.takeRefused(this.#refused.kind, this.#refused.bytes, nowMs);
-    this.#width = LEAST_WIDTH;
+  #momentAt(tickMs: number): Moment {
+    return { tickMs, fineMs: this.loop.destination.fineMs };
   }
 
   #kindOf(bytes: number): RequestKind {
     return bytes >= this.size.bytes * LARGE_PART ? 'large' : 'small';
   }
+}
+
+/**
+ * A small request saves its copies the wait for a response, but costs the destination a transaction. So small requests overlap only while
+ * their transactions fit into one round trip. Otherwise the copies wait here, where they are joined.
+ */
+function allowsOverlap(inFlight: number, workMs: number, roundTripMs: number): boolean {
+  return inFlight * workMs < roundTripMs;
 }

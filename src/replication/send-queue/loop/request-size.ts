@@ -1,20 +1,21 @@
-/** The size of a segment's next request. After an outage, a full request can be too slow for the timeout of the host, each time. */
+/** The size of a request that gets through. A larger request can exceed the limit of a proxy, or the timeout of the host, each time. */
 
-/** A request that is answered within this time is far from any usual timeout. */
-const QUICK_MS = 1_000;
-/** Each slow request comes this much closer to the timeout, so about one in seven fails on a link that is too slow. */
-const CAREFUL_GROWTH = 1.125;
-/** After so many failures of requests with one copy, the size of that copy may be the cause. */
-const FAILURES_TO_DIVIDE = 3;
-/** Each usual link and proxy carries this much, so no outage divides a smaller batch. */
-const MIN_COPY_BYTES = 16 * 1024;
+/** Each usual link and proxy carries this much in little time. */
+export const SMALL_BYTES = 16 * 1024;
+/** Each step comes this much closer to an unknown limit, so about one request in seven exceeds that limit. */
+export const CAREFUL_GROWTH = 1.125;
+/** A response within this time is far from any usual timeout. */
+export const QUICK_MS = 1_000;
+/** After so many failures in a row, one batch is the likely cause. */
+export const FAILURES_TO_SUSPECT = 3;
 
 export class RequestSize {
+  /** Between 0 and `maxBytes`. */
   #bytes: number;
   /** The failed requests with one copy, and the smallest of them. A response to a request of that size ends the suspicion. */
   #suspicion: { readonly failures: number; readonly bytes: number } | undefined;
 
-  constructor(private readonly maxBytes: number) {
+  constructor(readonly maxBytes: number) {
     this.#bytes = maxBytes;
   }
 
@@ -23,10 +24,10 @@ export class RequestSize {
     return this.#bytes;
   }
 
-  /** A larger copy should be divided. */
+  /** A larger copy should be divided. No outage divides a small batch. */
   get copyBytes(): number {
-    if ((this.#suspicion?.failures ?? 0) < FAILURES_TO_DIVIDE) return this.maxBytes;
-    return Math.min(this.maxBytes, Math.max(this.#bytes, MIN_COPY_BYTES));
+    if ((this.#suspicion?.failures ?? 0) < FAILURES_TO_SUSPECT) return this.maxBytes;
+    return Math.min(this.maxBytes, Math.max(this.#bytes, SMALL_BYTES));
   }
 
   takeFailure(requestBytes: number): void {
@@ -44,9 +45,12 @@ export class RequestSize {
     this.#suspicion = { failures: failures + 1, bytes: Math.min(bytes, requestBytes) };
   }
 
+  growTo(bytes: number): void {
+    this.#bytes = Math.min(this.maxBytes, Math.max(this.#bytes, bytes));
+  }
+
   takeResponse(requestBytes: number, elapsedMs: number): void {
-    const grown = Math.max(this.#bytes, requestBytes) * (elapsedMs <= QUICK_MS ? 2 : CAREFUL_GROWTH);
-    this.#bytes = Math.min(this.maxBytes, grown);
+    this.growTo(Math.max(this.#bytes, requestBytes) * (elapsedMs <= QUICK_MS ? 2 : CAREFUL_GROWTH));
     if (requestBytes >= (this.#suspicion?.bytes ?? 0)) this.#suspicion = undefined;
   }
 }

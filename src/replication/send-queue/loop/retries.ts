@@ -2,22 +2,20 @@
 import { isSameEntry } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../../modules/re-batcher/index.js';
-import type { CopyAnswer } from '../receiver/messages.js';
+import { type Attempt, type AttemptOutcome, hasFailed } from './attempt.js';
 import { type Obstacle, UnwritableDestination } from './blockade.js';
 import type { Blockage, OutgoingRequest } from './copy-outbox.js';
 import { textOf } from './evidence.js';
 import type { LoopRun } from './loop-run.js';
 import type { QueueReader } from './queue-reader.js';
-import type { RequestSize } from './request-size.js';
+import { FAILURES_TO_SUSPECT, type RequestSize } from './request-size.js';
 import type { Shared } from './shared.js';
 import type { SourceSegment } from './source-segment.js';
 
-/** A layout change refuses copies for a moment. So many attempts in a row take 6 to 11 s. */
-const REFUSALS_TO_REPORT = 8;
-/** A batch counts as blocked if it fails alone after so many failed attempts in a row, or after so long. */
-const TO_BLOCK = { failures: 8, ms: 30_000 };
-/** A link finds the size of its requests itself. So after so many failures, one batch is the likely cause. */
-const FAILURES_TO_SEND_ALONE = 3;
+/** A layout change refuses copies for a moment. So many failed attempts in a row take 6 to 11 s, and show a lasting fault. */
+const LASTING_FAILURES = 8;
+/** Slow attempts show a lasting fault after this time. */
+const LASTING_MS = 30_000;
 /** A loop that keeps its batches pauses only to save traffic: for a millisecond for each byte of the batch that fails. */
 const PAUSE_MS_PER_BYTE = 1;
 /** Until its pause is so long, which takes some minutes, such a loop retries as in an outage. */
@@ -25,19 +23,6 @@ const LEAST_OWN_PAUSE_MS = 60_000;
 
 /** In a cluster with two senders, the slower one leaves a segment to the other for so long. Otherwise both would send each copy. */
 const GIVE_WAY_MS = 500;
-
-/** The requests for one view of the destination. An attempt ends with its first failure, when no request is in flight. */
-export interface Attempt {
-  hasStored: boolean;
-  /** The first copy that was not confirmed: the answer of its segment, or the failure of its request. */
-  failure: { readonly segmentId: number; readonly answer: CopyAnswer } | 'callFailed' | undefined;
-  /** The request that has failed, if it had only one copy. */
-  alone?: { readonly cause: unknown; readonly bytes: number };
-  /** True if the destination could store nothing at all. */
-  isUnwritable?: boolean;
-  /** True if the destination already had copies. The attempt then ends too. */
-  givesWay?: boolean;
-}
 
 export class Retries<Data, Message extends MessageHashes> {
   /** The failed attempts since the last one that has stored a copy. */
@@ -55,13 +40,15 @@ export class Retries<Data, Message extends MessageHashes> {
   ) {}
 
   /** Requests that were in flight together can have failed because of each other. The next attempt shows that, with one request. */
-  takeLoneFailure(attempt: Attempt, request: OutgoingRequest<Data>, cause: unknown, isOversized: boolean): void {
+  takeLoneFailure(request: OutgoingRequest<Data>, cause: unknown, isOversized: boolean): AttemptOutcome {
     const { runs, count, bytes } = request;
     if (count === 1) this.size.suspect(bytes);
     const lone = count === 1 ? runs[0]?.offer.position : undefined;
-    attempt.isUnwritable = cause instanceof UnwritableDestination;
-    if (lone !== undefined) attempt.alone = { cause, bytes };
-    if (this.shared.owner !== undefined && this.source.blockade.isAt(lone)) return;
+    const outcome: AttemptOutcome =
+      cause instanceof UnwritableDestination
+        ? { type: 'unwritable' }
+        : { type: 'callFailed', alone: lone && { cause, bytes } };
+    if (this.shared.owner !== undefined && this.source.blockade.isAt(lone)) return outcome;
     const hint = isOversized
       ? ` for ${bytes} bytes of one key, which cannot be divided, or of a batch that cannot be opened, so the transport must accept them`
       : '';
@@ -69,24 +56,30 @@ export class Retries<Data, Message extends MessageHashes> {
       cause,
       ...(lone !== undefined && { upTo: textOf(lone) }),
     });
+    return outcome;
   }
 
   async pauseAfter(attempt: Attempt, blockage: Blockage | undefined): Promise<void> {
-    if (attempt.givesWay) await this.run.sleep(GIVE_WAY_MS);
-    if (attempt.failure === undefined && blockage === undefined) return;
+    const { outcome } = attempt;
+    const isSecond = outcome?.type === 'secondSender' || (outcome?.type === 'refused' && outcome.answer === 'partial');
+    if (isSecond && this.shared.owner !== undefined) await this.run.sleep(GIVE_WAY_MS);
+    if (!hasFailed(attempt) && blockage === undefined) return;
     this.#failures = attempt.hasStored ? 1 : this.#failures + 1;
     const before = attempt.hasStored ? undefined : this.#suspicion;
     const suspicion = { failures: (before?.failures ?? 0) + 1, sinceMs: before?.sinceMs ?? this.run.nowMs };
-    this.#suspicion = attempt.isUnwritable ? undefined : suspicion;
+    this.#suspicion = outcome?.type === 'unwritable' ? undefined : suspicion;
     await this.#pauseAfterFailure(attempt, blockage, this.#failures);
   }
 
   async #pauseAfterFailure(attempt: Attempt, blockage: Blockage | undefined, failures: number): Promise<void> {
-    const { failure, alone } = attempt;
+    const { outcome } = attempt;
+    const alone = outcome?.type === 'callFailed' ? outcome.alone : undefined;
     const obstacle = this.#obstacleOf(attempt, blockage);
     if (this.shared.owner !== undefined) {
+      const hasCallFailed = outcome?.type === 'callFailed' || outcome?.type === 'unwritable';
       if (obstacle !== undefined) this.#block(obstacle);
-      else if (failure === 'callFailed' && failures >= FAILURES_TO_SEND_ALONE) this.size.shrink();
+      // A link finds the size of its requests itself, so smaller requests would not help.
+      else if (hasCallFailed && failures >= FAILURES_TO_SUSPECT) this.size.shrink();
     } else if (obstacle !== undefined && alone !== undefined) {
       const pauseMs = Math.min(
         this.source.blockade.take(obstacle, this.size, this.run.nowMs),
@@ -96,17 +89,17 @@ export class Retries<Data, Message extends MessageHashes> {
     }
     if (blockage !== undefined) {
       this.run.report('blocked', 'the next batch cannot be sent', { cause: blockage.cause });
-    } else if (typeof failure === 'object') {
+    } else if (outcome?.type === 'refused') {
       // A split of the destination needs only a new view.
       if (failures === 1 && obstacle === undefined) return;
-      const problem = `segment ${failure.segmentId} of the destination keeps answering "${failure.answer}"`;
-      if (failures >= REFUSALS_TO_REPORT) this.run.report('refused', problem);
+      const problem = `segment ${outcome.segmentId} of the destination keeps answering "${outcome.answer}"`;
+      if (failures >= LASTING_FAILURES) this.run.report('refused', problem);
     }
     await this.run.backOff(failures);
   }
 
   /** Returns undefined unless the attempt has failed because of one batch. */
-  #obstacleOf({ failure, alone, hasStored }: Attempt, blockage: Blockage | undefined): Obstacle | undefined {
+  #obstacleOf(attempt: Attempt, blockage: Blockage | undefined): Obstacle | undefined {
     const { blockade } = this.source;
     const { rejection } = blockade;
     blockade.rejection = undefined;
@@ -116,10 +109,11 @@ export class Retries<Data, Message extends MessageHashes> {
     if (rejection !== undefined && isSameEntry(rejection.position, position)) return rejection;
     // A rejected part also stops the earlier parts for other segments. Small requests bring those first.
     if (rejection !== undefined) this.size.shrink();
-    if (failure === undefined && blockage?.of === 'batch') return { position, reason: messageOf(blockage.cause) };
-    if (alone === undefined || hasStored || this.#suspicion === undefined) return undefined;
+    if (!hasFailed(attempt) && blockage?.of === 'batch') return { position, reason: messageOf(blockage.cause) };
+    const alone = attempt.outcome?.type === 'callFailed' ? attempt.outcome.alone : undefined;
+    if (alone === undefined || attempt.hasStored || this.#suspicion === undefined) return undefined;
     const { failures, sinceMs } = this.#suspicion;
-    const keepsFailing = failures >= TO_BLOCK.failures || this.run.nowMs - sinceMs >= TO_BLOCK.ms;
+    const keepsFailing = failures >= LASTING_FAILURES || this.run.nowMs - sinceMs >= LASTING_MS;
     if (!keepsFailing && !blockade.isAt(position)) return undefined;
     return { position, reason: `store keeps failing for this batch: ${messageOf(alone.cause)}` };
   }

@@ -43,7 +43,7 @@ export class Spacing {
     const line = this.#lines.get(producer) ?? { bytes: 0, last: undefined };
     this.#lines.set(producer, line);
     const start = this.run.follow(this.#untilTurn(line, bytes)).then(() => this.stopwatch.nowMs);
-    const response = start.then(() => (bytes >= this.fullBytes * TIMED_PART ? this.#timed(send) : send()));
+    const response = start.then(send);
     const leave = (): void => {
       line.bytes -= bytes;
       if (line.bytes === 0) this.#lines.delete(producer);
@@ -51,6 +51,10 @@ export class Spacing {
     line.bytes += bytes;
     line.last = { bytes, start, end: response.then(leave, leave) };
     return response;
+  }
+
+  takeResponse(bytes: number, elapsedMs: number): void {
+    if (bytes >= this.fullBytes * TIMED_PART) this.#responseMs = (this.#responseMs + elapsedMs) / 2;
   }
 
   async #untilTurn({ last, bytes: bytesBefore }: Line, bytes: number): Promise<void> {
@@ -67,11 +71,5 @@ export class Spacing {
     const transferMs = Math.max(0, this.#responseMs - (this.roundTrip.ms ?? 0));
     const leadMs = (transferMs * Math.max(0, lastBytes - bytes)) / this.fullBytes;
     return evenMs * EVEN_PART + leadMs * LEAD_FACTOR;
-  }
-
-  #timed<Response>(send: () => Promise<Response>): Promise<Response> {
-    return this.stopwatch.time(send, (elapsedMs) => {
-      this.#responseMs = (this.#responseMs + elapsedMs) / 2;
-    });
   }
 }

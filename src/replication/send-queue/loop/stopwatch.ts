@@ -1,8 +1,9 @@
 /** Times calls more finely than the ticks of a loop do. Its short timers run only while a recent call is open. */
-import { LONGEST_TRIP_MS } from './crowding.js';
 import type { LoopRun } from './loop-run.js';
 
 const STEP_MS = 4;
+/** No usual link takes longer. */
+const LONGEST_TRIP_MS = 500;
 
 export class Stopwatch {
   /** It stands still between the calls. */
