@@ -303,6 +303,47 @@ describe('the failures of a link', () => {
     expect([isCopied, stage.store.data('t')]).toEqual([true, batches]);
   });
 
+  it('the late response to an earlier slice confirms no copy of the next slice', async () => {
+    const stage = linked({ maxRequestBytes: 1_500 });
+    // The first slice is answered after its retry. The second slice is lost by then, and its own retry is not due yet.
+    const fates = ['late', 'fine', 'lost'];
+    stage.transport = async (request) => {
+      const fate = request.batches.length > 0 ? fates.shift() : 'fine';
+      if (fate === 'lost') await never();
+      const response = await stage.receive(request);
+      if (fate === 'late') await stage.time.wait(3_000);
+      return response;
+    };
+    const batches = filler(2, 1_000);
+    await stage.run(stage.topic('t').copy(batches));
+    expect(stage.store.data('t')).toEqual(batches);
+  });
+
+  it('a copy whose first response is lost counts as a duplicate, and the response names the retry', async () => {
+    const stage = linked();
+    let isFirst = true;
+    stage.transport = async (request) => {
+      const response = await stage.receive(request);
+      if (request.batches.length === 0 || !isFirst) return response;
+      isFirst = false;
+      return never();
+    };
+    const { copy } = stage.topic('t');
+    expect(await stage.run(copy(['a']))).toEqual([{ segmentId: 0, answers: ['duplicate'], wasRetried: true }]);
+    expect(await stage.run(copy(['a']))).toEqual([{ segmentId: 0, answers: ['duplicate'] }]);
+  });
+
+  it('a topic that has failed shares requests again once its copies are confirmed', async () => {
+    const stage = linked();
+    stage.transport = (request) => (request.batches.includes('bad') ? down() : stage.receive(request));
+    const [failing, other] = [stage.topic('failing'), stage.topic('other')];
+    await expect(failing.copy(['bad'])).rejects.toThrow('down');
+    await failing.copy(['a']);
+    stage.requests.length = 0;
+    await Promise.all([failing.copy(['b'], 1), other.copy(['c'])]);
+    expect(stage.requests.map(({ batches }) => batches.toSorted())).toEqual([['b', 'c']]);
+  });
+
   it('a batch that the transport cannot carry fails only its own call, and then travels alone', async () => {
     const stage = linked();
     stage.transport = (request) => {

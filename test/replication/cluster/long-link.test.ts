@@ -122,6 +122,25 @@ it.each([
   expect(early.includes(true)).toBe(mayWait);
 });
 
+it('a lost response causes one retry, and the next copy follows without a pause for a second sender', async () => {
+  const { east, west, route, pass } = withBacklog(['0']);
+  let isLost = false;
+  async function send(request: ClusterRequest<string>) {
+    const response = await route.send(request);
+    if (isLost || !request.batches.includes('1')) return response;
+    isLost = true;
+    return new Promise<never>(() => {});
+  }
+  east.start({}, { west: { send } });
+  await pass(1_000);
+  east.produce('orders', '1');
+  await pass(1_000);
+  east.produce('orders', '2');
+  await pass(1_200);
+  expect(west.store.data('orders')).toEqual(['0', '1', '2']);
+  expect(route.batchBytes).toBe(4);
+});
+
 describe('100 writes a second', () => {
   async function delaysOf(setUp: (stage: ReturnType<typeof withBacklog>) => unknown): Promise<number[]> {
     const stage = withBacklog(['first']);

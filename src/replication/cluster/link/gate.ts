@@ -5,6 +5,7 @@ import { hashKey } from '../../../modules/ring/index.js';
 import { type Outcome, TICK_MS } from '../../../modules/tasks/index.js';
 import type { Alive, Failed } from '../wire/index.js';
 import type { LinkOptions, LinkState } from './options.js';
+import { timeoutFor } from './patience.js';
 import type { Transport } from './transport.js';
 
 const BACKOFF = { initialMs: TICK_MS, maxMs: 5_000 };
@@ -34,8 +35,8 @@ export class Gate<Data> {
   constructor(
     private readonly options: LinkOptions<Data>,
     private readonly transport: Transport<Data>,
-    /** The time that the bytes in flight may need. A probe can wait behind them. */
-    private readonly transferMs: () => number,
+    /** The time until the bytes in flight should be answered. A probe can wait for them. */
+    private readonly dueMs: () => number,
     private readonly onOpen: () => void,
   ) {
     this.#startProbing();
@@ -115,7 +116,7 @@ export class Gate<Data> {
   async #ask(): Promise<Outcome<Alive>> {
     const { joinId, greeting } = this.options;
     const job = { kind: 'probe', join: joinId, firstAfter: greeting?.after } as const;
-    const timeoutMs = Math.max(PROBE_TIMEOUT_MS, this.transferMs());
+    const timeoutMs = Math.max(PROBE_TIMEOUT_MS, timeoutFor(this.dueMs()));
     const outcome = await Promise.race([
       this.transport.carry([{ job, batches: [] }]),
       this.options.clock.sleep(timeoutMs),

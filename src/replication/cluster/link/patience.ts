@@ -5,14 +5,18 @@ import { SLOW_MS } from '../wire/index.js';
 export const LEAST_PATIENCE_MS = 2 * SLOW_MS;
 /** A single copy or job that hangs for so long fails. */
 export const HANG_MS = 30_000;
-/** A response may take so many times as long as the last response. */
-const MAX_SLOWDOWN = 3;
+/** A response may take so many times as long as expected. */
+const TOLERANCE = 3;
+
+export function timeoutFor(expectedMs: number): number {
+  return Math.min(HANG_MS, TOLERANCE * expectedMs);
+}
 
 /**
- * `transferMs` is the time for the request's bytes and the bytes before it. An earlier retry would compete with the request for a narrow
+ * `dueMs` is the time for the request's bytes and the bytes before it. An earlier retry would compete with the request for a narrow
  * link. Each of the `hangs` in a row doubles the patience, because the link can be even narrower.
  */
-export function patienceMs(transferMs: number, lastElapsedMs: number, hangs: number): number {
-  const forBytesMs = Math.max(LEAST_PATIENCE_MS, transferMs) * 2 ** hangs;
-  return Math.max(forBytesMs, Math.min(HANG_MS, MAX_SLOWDOWN * lastElapsedMs));
+export function patienceMs(dueMs: number, lastElapsedMs: number, hangs: number): number {
+  const forBytesMs = Math.max(LEAST_PATIENCE_MS, timeoutFor(dueMs)) * 2 ** hangs;
+  return Math.max(forBytesMs, timeoutFor(lastElapsedMs));
 }

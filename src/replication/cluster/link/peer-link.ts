@@ -8,7 +8,6 @@ import { ByteRate } from './byte-rate.js';
 import { type Carrier, type DestinationEvents, describeJob, LinkDestination, WITHDRAWN } from './destination.js';
 import { Gate } from './gate.js';
 import type { LinkOptions, LinkState } from './options.js';
-import { HANG_MS } from './patience.js';
 import { RequestLane } from './request-lane.js';
 import { Transport } from './transport.js';
 import { Flow, SmallWork, type Work } from './work.js';
@@ -28,12 +27,12 @@ export class PeerLink<Data> {
   constructor(private readonly options: LinkOptions<Data>) {
     const { clock, now } = options;
     const transport = new Transport(options);
-    const transferMs = () => Math.min(HANG_MS, this.#copies.transferMs + this.#checks.transferMs);
-    this.#gate = new Gate(options, transport, transferMs, () => {
+    const dueMs = () => (transport.roundTrip.ms ?? 0) + this.#copies.transferMs + this.#checks.transferMs;
+    this.#gate = new Gate(options, transport, dueMs, () => {
       this.#copies.schedule();
       this.#checks.schedule();
     });
-    const parts = { clock, transport, transferMs, gate: this.#gate, size: new RequestSize(options.maxRequestBytes) };
+    const parts = { clock, transport, dueMs, gate: this.#gate, size: new RequestSize(options.maxRequestBytes) };
     this.#rate = new ByteRate(options.maxBytesPerSecond, clock, () => this.#copies.schedule());
     const copies = new RequestLane(parts, this.#rate, {
       maxLarge: 3,
@@ -44,8 +43,7 @@ export class PeerLink<Data> {
     const noRate = new ByteRate(undefined, clock, () => this.#checks.schedule());
     this.#checks = new RequestLane(parts, noRate, { maxLarge: 1, hasSparePlace: false, fewJobs: 0 });
     this.#carrier = {
-      // A second call waits in the lane, so that its first slice can follow the last slice of the first call.
-      windowBytes: () => Math.max(options.maxRequestBytes, copies.windowBytes),
+      windowBytes: () => copies.windowBytes,
       roundTripMs: () => transport.roundTrip.ms,
       now,
       submit: (create) => this.#submit(copies, create),

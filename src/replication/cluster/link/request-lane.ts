@@ -30,8 +30,8 @@ interface LinkParts<Data> {
   readonly gate: Gate<Data>;
   readonly transport: Transport<Data>;
   readonly size: RequestSize;
-  /** The time that the bytes in flight of all lanes may need, up to `HANG_MS`. */
-  transferMs(): number;
+  /** The time until all bytes in flight should be answered, also those of the other lane. */
+  dueMs(): number;
 }
 
 interface Places {
@@ -87,9 +87,9 @@ export class RequestLane<Data> {
     return this.#window.bytes;
   }
 
-  /** The time that the bytes in flight may need. */
+  /** The time that the bytes in flight need beyond the round trip. */
   get transferMs(): number {
-    return this.#window.msFor(sum([...this.#flights], 'bytes'));
+    return this.#window.transferMs(sum([...this.#flights], 'bytes'), this.link.transport.roundTrip.ms ?? 0);
   }
 
   add(work: Work<Data>): void {
@@ -148,9 +148,9 @@ export class RequestLane<Data> {
     for (const slice of slices) this.#openSlices.set(slice.work, slice);
     this.#flights.add(flight);
     const hangs = Math.min(...slices.map(({ work }) => work.flow.hangs));
-    flight.patienceMs = patienceMs(this.link.transferMs(), this.#lastElapsedMs, hangs);
+    flight.patienceMs = patienceMs(this.link.dueMs(), this.#lastElapsedMs, hangs);
     clock.start(() => this.#fly(flight));
-    if (!this.#isWatching) this.link.clock.start(() => this.#watch());
+    if (!this.#isWatching) clock.start(() => this.#watch());
     return true;
   }
 

@@ -61,8 +61,8 @@ export class Flights {
     if (kind === 'small')
       return !hasBacklog && this.#lastMs !== undefined && allowsOverlap(this.count, workMs, roundTripMs);
     // One request travels while the destination stores another. More are useful only to fill the way between them.
-    const usefulBytes = this.size.bytes + Math.min(roundTripMs * FAST_BYTES_PER_MS, overtaking.orderedBytes);
-    return this.#bytes <= Math.min(usefulBytes, windowBytes);
+    const wayBytes = Math.min(roundTripMs * FAST_BYTES_PER_MS, overtaking.orderedBytes);
+    return this.#bytes <= Math.min(this.size.bytes + wayBytes, Math.max(this.size.bytes, windowBytes));
   }
 
   /** The kind is the one that `hasRoom` has assumed. With large batches, even a full request can be much smaller than its limit. */

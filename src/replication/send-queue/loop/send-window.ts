@@ -22,6 +22,7 @@ export interface SizedRequest {
 
 interface Sample {
   readonly ms: number;
+  readonly bytes: number;
   /** The bytes of the request and of those before it. */
   readonly loadBytes: number;
   /** The window that would have made this response just prompt. */
@@ -36,9 +37,12 @@ export class SendWindow {
   /** At most `RECENT_RESPONSES`, the oldest first. */
   #recent: readonly Sample[] = [];
 
-  /** The longest time that so many bytes should need. The destination has not shown that it is quicker. */
-  msFor(bytes: number): number {
-    return (bytes / this.bytes) * ((this.#roundTrip.ms ?? 0) + MAX_DELAY_MS);
+  /** The time that so many bytes need beyond the round trip, at the speed of the recent responses. A new link counts as narrow. */
+  transferMs(bytes: number, roundTripMs: number): number {
+    if (this.#recent.length === 0) return (bytes / SMALL_BYTES) * MAX_DELAY_MS;
+    const recentMs = this.#recent.reduce((sum, { ms }) => sum + Math.max(0, ms - roundTripMs), 0);
+    const recentBytes = this.#recent.reduce((sum, sample) => sum + sample.bytes, 0);
+    return (bytes / recentBytes) * recentMs;
   }
 
   /** Returns true if the response was prompt, and its request was large enough to show that. */
@@ -51,7 +55,7 @@ export class SendWindow {
     this.#roundTrip.take(elapsedMs, isLeast, nowMs);
     const delayMs = this.#roundTrip.delayOf(elapsedMs);
     const factor = fittingFactor(delayMs);
-    const sample = { ms: elapsedMs, loadBytes, fittingBytes: Math.min(loadBytes, windowBytes) * factor };
+    const sample = { ms: elapsedMs, bytes, loadBytes, fittingBytes: Math.min(loadBytes, windowBytes) * factor };
     this.#recent = [...this.#recent, sample].slice(-RECENT_RESPONSES);
     if (delayMs > MAX_DELAY_MS) {
       // Chance only adds time, so the best of enough responses counts.

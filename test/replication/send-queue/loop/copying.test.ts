@@ -323,7 +323,7 @@ describe('a slow link', () => {
     await stage.pass(60_000);
     const seen = watchRequests(stage, 50);
     await stage.pass(7_000);
-    expect(seen.bytes.slice(0, 9).map((bytes) => bytes / 100_256)).toEqual([1, 2, 4, 8, 16, 26, 26, 26, 26]);
+    expect(seen.bytes.slice(0, 9).map((bytes) => bytes / 100_256)).toEqual([1, 2, 2, 4, 8, 16, 26, 26, 26]);
   });
 });
 
