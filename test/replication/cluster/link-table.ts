@@ -6,17 +6,21 @@ import { FORMAT, newStage } from './stage.js';
 
 export interface Link {
   readonly tripMs: number;
-  /** The link carries one request after the other. Default: no limit. */
+  /** Default: no limit. */
   readonly megabits?: number;
+  /** True if the requests in flight divide the bandwidth. By default, the link carries one request after the other. */
+  readonly isShared?: boolean;
   /** Each request is delayed by up to so much more, so that requests overtake each other. */
   readonly jitterMs?: number;
   /** The time of each commit on the peer. */
   readonly commitMs?: number;
 }
 
+const PACKET_BYTES = 25_000;
+
 const sizeOf = (batch: string) => Number.parseInt(batch, 10);
 
-export function onLink({ tripMs, megabits = Number.POSITIVE_INFINITY, jitterMs = 0, commitMs = 0 }: Link) {
+export function onLink({ tripMs, megabits = Number.POSITIVE_INFINITY, isShared, jitterMs = 0, commitMs = 0 }: Link) {
   const { east, west, time, pass } = newStage(['east', 'west']);
   const random = seededRandom(1);
   const counts = { sentBytes: 0, commits: 0 };
@@ -24,11 +28,17 @@ export function onLink({ tripMs, megabits = Number.POSITIVE_INFINITY, jitterMs =
   const delays = new Map<string, number[]>();
   let freeAtMs = 0;
 
+  function transmit(bytes: number, delayMs: number): Promise<void> {
+    freeAtMs = Math.max(freeAtMs, time.nowMs) + bytes / (megabits * 125);
+    return time.wait(Math.round(freeAtMs - time.nowMs + delayMs));
+  }
+
   async function send(request: ClusterRequest<string>) {
     const bytes = request.batches.reduce((sum, batch) => sum + sizeOf(batch), 0);
     counts.sentBytes += bytes;
-    freeAtMs = Math.max(freeAtMs, time.nowMs) + (bytes + request.header.length) / (megabits * 125);
-    await time.wait(Math.round(freeAtMs - time.nowMs + tripMs / 2 + random() * jitterMs));
+    let leftBytes = bytes + request.header.length;
+    for (; isShared && leftBytes > PACKET_BYTES; leftBytes -= PACKET_BYTES) await transmit(PACKET_BYTES, 0);
+    await transmit(leftBytes, tripMs / 2 + random() * jitterMs);
     const response = await west.receive(request);
     await time.wait(tripMs / 2);
     return response;

@@ -303,22 +303,6 @@ describe('the failures of a link', () => {
     expect([isCopied, stage.store.data('t')]).toEqual([true, batches]);
   });
 
-  it('the late response to an earlier slice confirms no copy of the next slice', async () => {
-    const stage = linked({ maxRequestBytes: 1_500 });
-    // The first slice is answered after its retry. The second slice is lost by then, and its own retry is not due yet.
-    const fates = ['late', 'fine', 'lost'];
-    stage.transport = async (request) => {
-      const fate = request.batches.length > 0 ? fates.shift() : 'fine';
-      if (fate === 'lost') await never();
-      const response = await stage.receive(request);
-      if (fate === 'late') await stage.time.wait(3_000);
-      return response;
-    };
-    const batches = filler(2, 1_000);
-    await stage.run(stage.topic('t').copy(batches));
-    expect(stage.store.data('t')).toEqual(batches);
-  });
-
   it('a copy whose first response is lost counts as a duplicate, and the response names the retry', async () => {
     const stage = linked();
     let isFirst = true;

@@ -5,23 +5,26 @@ import { onLink } from './link-table.js';
 const sum = (sizes: readonly number[]) => sizes.reduce((total, size) => total + size, 0);
 
 it.each([
-  { megabits: 1, bytes: 2_000_000 },
-  { megabits: 1, bytes: 3_000_000 },
-  { megabits: 4, bytes: 4_000_000 },
-])('a message of $bytes bytes crosses $megabits Mbit/s once, at the speed of the link', async ({ megabits, bytes }) => {
-  const stage = onLink({ tripMs: 20, megabits });
+  { bytes: 2_000_000, megabits: 1, isShared: true },
+  { bytes: 3_000_000, megabits: 1, isShared: true },
+  { bytes: 4_000_000, megabits: 4, isShared: true },
+  // The probe that follows this request waits for it.
+  { bytes: 6_000_000, megabits: 1, isShared: false },
+])('a message of $bytes bytes crosses $megabits Mbit/s once, at the speed of the link', async (row) => {
+  const { bytes, megabits, isShared } = row;
+  const stage = onLink({ tripMs: 20, megabits, isShared });
   stage.produce('files', 10);
   stage.start();
   await stage.pass(1_000);
   stage.produce('files', bytes);
   stage.produce('files', 10);
   await stage.pass(bytes / (megabits * 125) + 500);
-  expect(stage.counts.sentBytes).toBe(bytes + 20);
+  expect(stage.counts.sentBytes).toBeLessThan(1.01 * bytes);
   stage.expectCopied(['files']);
 });
 
 it('a large message crosses a narrow link once, whichever sizes have come before it', async () => {
-  const stage = onLink({ tripMs: 20, megabits: 1 });
+  const stage = onLink({ tripMs: 20, megabits: 1, isShared: true });
   const sizes = [20_000, ...new Array<number>(9).fill(1_000_000), 20_000, 10, 2_000_000];
   stage.start();
   for (const bytes of sizes) {

@@ -10,6 +10,7 @@ import {
   type SizedRequest,
   SMALL_BYTES,
 } from '../../send-queue/internal.js';
+import { assert } from '../assert.js';
 import { type Answer, type Failed, failed } from '../wire/index.js';
 import type { ByteRate } from './byte-rate.js';
 import { FairQueue } from './fair-queue.js';
@@ -21,8 +22,8 @@ import { SlowTopics } from './slow-topics.js';
 import type { Transport } from './transport.js';
 import type { Slice, Work } from './work.js';
 
-/** The pause of a job that the peer was too busy for grows with the time for which that job has waited. */
-const BUSY_PAUSE = { leastMs: 2 * TICK_MS, partOfTime: 1 / 8 };
+/** A job that the peer was too busy for pauses for this part of the time that it has waited, and at least for one tick. */
+const BUSY_PAUSE_PART = 1 / 8;
 
 /** What the lanes of one link share. */
 interface LinkParts<Data> {
@@ -64,7 +65,7 @@ export class RequestLane<Data> {
   });
   /** Checks need no transaction, so their times would make each request with copies look late in a shared window. */
   readonly #window = new SendWindow();
-  /** The requests that are neither answered nor given up. */
+  /** The requests that are neither answered nor given up. A job is in at most one of them, and is then in no queue or line. */
   readonly #flights = new Set<Flight<Data>>();
   /** The halves of failed requests. */
   readonly #retries: (readonly Slice<Data>[])[] = [];
@@ -208,7 +209,8 @@ export class RequestLane<Data> {
 
   #take(slice: Slice<Data>, answer: Answer): void {
     const { work } = slice;
-    if (work.isDone || this.#openSlices.get(work) !== slice) return;
+    if (work.isDone) return;
+    assert(this.#openSlices.get(work) === slice, 'a job takes only the answer to its last slice');
     if (answer.type === 'failed') {
       // If the peer's whole store is down, that is one failure of the link, and not one for each topic.
       this.link.gate.verify((isPeerWell) => (isPeerWell ? this.#takeFailure(work, answer) : this.add(work)));
@@ -232,7 +234,7 @@ export class RequestLane<Data> {
     if (!failure.isBusy || waitedMs >= HANG_MS) return this.#fail(work, failure);
     this.#busySinceMs.set(work, sinceMs);
     clock.start(async () => {
-      await clock.sleep(Math.max(BUSY_PAUSE.leastMs, waitedMs * BUSY_PAUSE.partOfTime));
+      await clock.sleep(waitedMs * BUSY_PAUSE_PART);
       this.add(work);
     });
   }

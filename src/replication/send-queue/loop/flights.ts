@@ -61,8 +61,8 @@ export class Flights {
     if (kind === 'small')
       return !hasBacklog && this.#lastMs !== undefined && allowsOverlap(this.count, workMs, roundTripMs);
     // One request travels while the destination stores another. More are useful only to fill the way between them.
-    const wayBytes = Math.min(roundTripMs * FAST_BYTES_PER_MS, overtaking.orderedBytes);
-    return this.#bytes <= Math.min(this.size.bytes + wayBytes, Math.max(this.size.bytes, windowBytes));
+    const wayBytes = this.size.bytes + roundTripMs * FAST_BYTES_PER_MS;
+    return this.#bytes <= Math.max(this.size.bytes, Math.min(wayBytes, windowBytes));
   }
 
   /** The kind is the one that `hasRoom` has assumed. With large batches, even a full request can be much smaller than its limit. */
@@ -86,7 +86,7 @@ export class Flights {
     this.#flights.delete(flight);
     this.#bytes -= bytes;
     this.#lastMs = result === 'stored' ? msBetween(start, this.#momentAt(nowMs)) : Number.POSITIVE_INFINITY;
-    if (result === 'stored') overtaking.takeConfirmed(bytes, isEarly);
+    if (result === 'stored') overtaking.takeConfirmed(bytes);
     // A store without locks can fail one of two requests that meet.
     if (result === 'failed' && !isAlone) overtaking.takeRefused(kind, bytes, nowMs);
     if (result === 'gap' && isEarly) {

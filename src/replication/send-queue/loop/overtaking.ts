@@ -19,8 +19,6 @@ interface Caution {
 }
 
 export class Overtaking {
-  /** The bytes of the requests that have followed an open request and kept their order, since the last refusal. So many may be at risk. */
-  orderedBytes = 0;
   readonly #cautions: Readonly<Record<RequestKind, Caution>> = {
     small: { bytes: 0, untilMs: 0 },
     large: { bytes: 0, untilMs: 0 },
@@ -32,15 +30,12 @@ export class Overtaking {
     return isOver(this.#cautions.large) && isOver(this.#cautions[kind]);
   }
 
-  /** `isEarly` is true if the request has started before the response to an earlier one. */
-  takeConfirmed(bytes: number, isEarly: boolean): void {
-    if (isEarly) this.orderedBytes += bytes;
+  takeConfirmed(bytes: number): void {
     for (const caution of Object.values(this.#cautions)) caution.bytes = Math.max(0, caution.bytes - bytes);
   }
 
   /** `kind` is that of the request that has overtaken another. `bytes` counts the later requests too. */
   takeRefused(kind: RequestKind, bytes: number, nowMs: number): void {
-    this.orderedBytes = 0;
     const caution = this.#cautions[kind];
     caution.bytes = Math.max(caution.bytes, (bytes + VIEW_BYTES) * CONFIRMED_PER_REFUSED);
     caution.untilMs = nowMs + LONGEST_CAUTION_MS;

@@ -64,9 +64,7 @@ export class SendWindow {
       return false;
     }
     if (hasUsedLimit(request) && Math.max(limit, loadBytes) >= windowBytes) {
-      // A single batch can exceed the window.
-      const provenBytes = elapsedMs <= MAX_DELAY_MS ? Math.max(windowBytes, bytes) : windowBytes;
-      this.bytes = Math.max(this.bytes, provenBytes * growthAt(elapsedMs, delayMs));
+      this.bytes = Math.max(this.bytes, windowBytes * growthAt(elapsedMs, delayMs));
     }
     return true;
   }
