@@ -9,7 +9,7 @@ import {
   DIRECT_BYTES,
   isSuspect,
   type MemoryUser,
-  type Moment,
+  type ReleaseTime,
   type ReadBatch,
   readUpTo,
   requestFor,
@@ -112,7 +112,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     return this.pair.turn !== this || this.pair.sender.context.clock.isOver;
   }
 
-  get #moment(): Moment {
+  get #time(): ReleaseTime {
     const { clock, settings } = this.pair.sender.context;
     return { nowMs: clock.nowMs, lagMs: settings.maxReplicaLagMs };
   }
@@ -169,7 +169,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
       sourcesOf({ producer, range }, progress),
     );
     const view = new View(await this.#destination.describe({ cluster: sender.name, sources }));
-    const records = loaded.flatMap((record) => withView(record, view, this.#moment) ?? []);
+    const records = loaded.flatMap((record) => withView(record, view, this.#time) ?? []);
     if (this.#isOver || !topic.hasLayoutOf(records) || sender.owedAfter !== undefined) return false;
     pair.records = records;
     return true;
@@ -221,9 +221,9 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     }
     // The loop must look for the batch of that copy, before a wait can rely on the new cursor.
     if (pair.recordOf(record.segment.segmentId)?.stray !== undefined) return false;
-    const moment = this.#moment;
+    const time = this.#time;
     pair.change((one) =>
-      one.producer === record.producer ? withCopies(withSent(one, own, moment), sighting, moment) : one,
+      one.producer === record.producer ? withCopies(withSent(one, own, time), sighting, time) : one,
     );
     return true;
   }

@@ -28,7 +28,7 @@ const FRESH_MS = 3_000;
 const NO_RELEASE: ReleaseRecord = { marks: [], lasted: undefined };
 
 /** The time of the ticks, and the option `maxReplicaLagMs`. */
-export interface Moment {
+export interface ReleaseTime {
   readonly nowMs: number;
   readonly lagMs: number;
 }
@@ -82,7 +82,7 @@ export function firstRecord(
 }
 
 /** Takes the first view of the destination. Returns undefined unless it shows exactly the copies that the progress names. */
-export function withView(record: SegmentRecord, view: View, { nowMs, lagMs }: Moment): SegmentRecord | undefined {
+export function withView(record: SegmentRecord, view: View, { nowMs, lagMs }: ReleaseTime): SegmentRecord | undefined {
   const { segment, producer, progress } = record;
   const { range } = segment;
   const shown = view.evidenceOf(keyIn(producer, progress.life), range);
@@ -128,7 +128,7 @@ export function requestFor<Data>(
 export function withSent<Data>(
   record: SegmentRecord,
   batches: readonly ReadBatch<Data>[],
-  { nowMs, lagMs }: Moment,
+  { nowMs, lagMs }: ReleaseTime,
 ): SegmentRecord {
   const cursor = batches.at(-1)?.position;
   if (cursor === undefined) return record;
@@ -143,22 +143,22 @@ export function withSent<Data>(
  * Takes a sighting whose own batches are all confirmed. Copies become deletable without a call of the destination, and without a save.
  * But they too must outlast the lag of a replica, because a failover can give their positions to new batches.
  */
-export function withCopies<Data>(record: SegmentRecord, sighting: Sighting<Data>, moment: Moment): SegmentRecord {
+export function withCopies<Data>(record: SegmentRecord, sighting: Sighting<Data>, time: ReleaseTime): SegmentRecord {
   const { copies: before } = record;
   const upTo = sighting.copies?.upTo ?? before?.upTo;
   if (upTo === undefined || sighting.anchor === 'unread') return record;
   const bytes = (before?.bytes ?? 0) + (sighting.copies?.bytes ?? 0);
-  const newMark = { upTo, sinceMs: moment.nowMs };
+  const newMark = { upTo, sinceMs: time.nowMs };
   const oldest = before?.mark ?? newMark;
-  const isRipe = moment.nowMs >= oldest.sinceMs + moment.lagMs && isCursorReleased(record);
+  const isRipe = time.nowMs >= oldest.sinceMs + time.lagMs && isCursorReleased(record);
   const deletableUpTo = isRipe ? later(record.deletableUpTo, oldest.upTo) : record.deletableUpTo;
   const mark = isAfter(upTo, deletableUpTo) ? (isRipe ? newMark : oldest) : undefined;
   const passed = { ...record, deletableUpTo, copies: { upTo, bytes, mark } };
   return isRipe && bytes >= DIRECT_BYTES ? withCursorAtRelease(passed, oldest.upTo) : passed;
 }
 
-/** Takes a check that has found all copies of the record, and that has begun at this moment. */
-export function withCheck(record: SegmentRecord, { nowMs, lagMs }: Moment): SegmentRecord {
+/** Takes a check that has found all copies of the record, and that has begun at this time. */
+export function withCheck(record: SegmentRecord, { nowMs, lagMs }: ReleaseTime): SegmentRecord {
   const { progress: before, release = NO_RELEASE } = record;
   const ripe = release.marks.findLast(({ sinceMs }) => nowMs >= sinceMs + lagMs);
   if (ripe === undefined || !isPlain(record)) return record;
@@ -188,7 +188,7 @@ export function needsSave({ progress, saved }: SegmentRecord, lagMs: number): bo
 }
 
 /** True if a look should also search for a restore: before a release, and just after a batch, which a failover would remove first. */
-export function needsAnchor(record: SegmentRecord, { nowMs, lagMs }: Moment): boolean {
+export function needsAnchor(record: SegmentRecord, { nowMs, lagMs }: ReleaseTime): boolean {
   const marks = [record.release?.marks.at(-1), record.copies?.mark];
   const isFresh = marks.some((mark) => mark !== undefined && nowMs < mark.sinceMs + FRESH_MS);
   return isFresh || lookDueMs(record, lagMs) <= nowMs;
