@@ -9,9 +9,10 @@ import type { TopicFacts, TopicReads } from '../store.js';
 import { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from '../topics/index.js';
 import { deletedHistoryOf } from './bounds.js';
 import type { PeersContext } from './context.js';
+import type { KeptStarts } from './kept-starts.js';
 
-/** The join waits so long for one step in a topic. */
-const STEP_MS = 1_000;
+/** The join waits so long for one step in a topic. After this time, the peer also gets the topics that are done. */
+export const STEP_MS = 1_000;
 /** After so many steps in a row have hung, the join gives up the others, so that hung topics delay the peer only once. */
 const MAX_HUNG_STEPS = 8;
 /** The pauses between these attempts take about three seconds. They do not pass while the whole store is down. */
@@ -24,8 +25,6 @@ interface History {
 }
 
 export class DeletedHistory<Data> {
-  /** A failover of the store can lose these starts. A new look would also pass what was deleted after the join. */
-  readonly #found = new Map<string, History>();
   /** The failed attempts in a row, by topic. */
   readonly #failures = new Map<string, number>();
   #hungSteps = 0;
@@ -33,29 +32,19 @@ export class DeletedHistory<Data> {
   constructor(
     private readonly context: PeersContext<Data>,
     private readonly peer: string,
+    private readonly kept: KeptStarts,
     private readonly isCancelled: () => boolean,
   ) {}
 
-  get fixedTopics(): readonly string[] {
-    return [...this.#found.keys()];
-  }
-
-  has(name: string): boolean {
-    return this.#found.has(name);
-  }
-
   /** Rejects if it should be called again. */
   async prepare(name: string): Promise<void> {
-    const history = this.#found.get(name) ?? (await this.#attempt(name, () => this.#look(name)));
-    if (history === undefined) return;
-    this.#found.set(name, history);
-    await this.restore(name);
-  }
-
-  /** Stores the starts that the topic lacks. Rejects if it should be called again. */
-  async restore(name: string): Promise<void> {
-    const history = this.#found.get(name);
-    if (history !== undefined) await this.#attempt(name, () => this.#store(name, history));
+    // A second look would also pass the batches that were deleted after the join.
+    if (!this.kept.has(name)) {
+      const history = await this.#attempt(name, () => this.#look(name));
+      if (history === undefined) return;
+      this.kept.set(name, { restore: () => this.#attempt(name, () => this.#store(name, history)) });
+    }
+    await this.kept.get(name)?.restore();
   }
 
   async #look(name: string): Promise<History | undefined> {

@@ -1,35 +1,65 @@
 /** Makes a peer a member, and keeps its starting points through a failover of the store. */
+import { assert } from '../assert.js';
 import type { Greeting } from '../wire/index.js';
 import type { PeersContext, Senders } from './context.js';
-import { DeletedHistory } from './deleted-history.js';
+import { DeletedHistory, STEP_MS } from './deleted-history.js';
+import type { KeptStarts } from './kept-starts.js';
 import { StartingPoints } from './starting-points.js';
 import { type ClusterState, type Join, type Member, memberOf, withAllOpen, withOpenTopics, withPeer } from './state.js';
 import type { StateRecord } from './state-record.js';
 import { TopicRounds } from './topic-rounds.js';
 
-/** After this time, the peer no longer waits for a few topics that fail or hang. Their names must fit into the record of the cluster. */
-const PATIENCE_MS = { forStarts: 5_000, forHistory: 1_000 };
+/** After this time, the peer no longer waits for a few topics that fail or hang. */
+const PATIENCE_MS = 5_000;
+/** The names of those topics must fit into the record of the cluster. */
 const MAX_OPEN_TOPICS = 100;
+
+/** The peer gets messages only in the phase `ready`. */
+type Phase =
+  /** The peer is being added to the record of the cluster. */
+  | 'registering'
+  /** The join does its work in each topic. */
+  | 'preparing'
+  /** The store may lack kept starts, so a check of all of them is due. */
+  | 'inDoubt'
+  /** Each kept start is looked up, and stored again if it is missing. */
+  | 'checking'
+  /** The peer may get all topics but the open ones. */
+  | 'ready';
+
+const NEXT_PHASES: Readonly<Record<Phase, readonly Phase[]>> = {
+  registering: ['preparing', 'ready'],
+  preparing: ['inDoubt', 'ready'],
+  inDoubt: ['inDoubt', 'checking'],
+  checking: ['inDoubt', 'ready'],
+  ready: ['inDoubt'],
+};
+
+/** What failovers of the store have done to the join. */
+type Damage =
+  | 'none'
+  /** The store has gone back to a time before the starts were fixed. A topic without a start can then be older than the join. */
+  | 'undone'
+  /** As `undone`, and the starts that exclude batches are not all stored again yet. */
+  | 'startsMissing';
 
 export class Joining<Data> {
   readonly greeting: Greeting = { after: 'start' };
   readonly #rounds: TopicRounds<Data>;
+  /** Changes only as `NEXT_PHASES` allows. */
+  #phase: Phase = 'registering';
+  /** Never returns to `none`. It is `startsMissing` only in the phases `inDoubt` and `checking`. */
+  #damage: Damage = 'none';
+  /** Set once, at the end of `registering`. It stays undefined for a member whose join had ended, which is `ready` from then on. */
   #join: Join | undefined;
-  #starts: StartingPoints<Data> | DeletedHistory<Data> | undefined;
-  /** As stored. It is undefined while the peer may get no topic. */
-  #openTopics: readonly string[] | undefined;
-  /** What the record of the join should list. It is undefined if the join should end. */
+  /** Never loses a topic. It is empty without a join. */
+  readonly #kept: KeptStarts = new Map();
+  /** The topics that the peer must not get yet. The list is empty until the end of `preparing`, and only shrinks afterwards. */
+  #openTopics: readonly string[] = [];
+  /** The open topics that the record of the join should list. It is undefined if the join should end. */
   #rest: string[] | undefined;
+  /** Final, and possible in each phase. The work that is under way then changes no topic. */
   #isCancelled = false;
-  /** The store may lack starting points that this process has fixed. */
-  #isInDoubt = false;
-  #isRestoring = false;
-  /** True in a new join until the peer is first ready. Afterwards, a new start could exclude a message that the peer must get. */
-  #isNew = false;
-  /** A failover has taken the store back to a time before the starts were fixed. */
-  #isJoinUndone = false;
-  /** Such a failover has removed starts, which are not all stored again yet. */
-  #lacksStarts = false;
 
   constructor(
     private readonly context: PeersContext<Data>,
@@ -45,13 +75,12 @@ export class Joining<Data> {
     return this.#rounds.failure;
   }
 
-  /** The peer may get all topics but the open ones. */
   get isReady(): boolean {
-    return this.#openTopics !== undefined && !this.#isRestoring;
+    return this.#phase === 'ready';
   }
 
   get openTopics(): readonly string[] {
-    return this.#openTopics ?? [];
+    return this.#openTopics;
   }
 
   /** The join that this process has begun or continued, if it starts at the latest message. */
@@ -61,17 +90,17 @@ export class Joining<Data> {
 
   /** True if a failover of the store could make a loop send batches that the join has excluded. */
   get excludesBatches(): boolean {
-    return this.#starts instanceof StartingPoints;
+    return this.#isPrepared && this.latestJoin !== undefined;
   }
 
   /** True if a failover of the store could lose a starting point of this topic, which this process would then store again. */
   guardsStart(topic: string): boolean {
-    return this.#starts instanceof DeletedHistory ? this.#starts.has(topic) : this.excludesBatches;
+    return this.excludesBatches || this.#kept.has(topic);
   }
 
   /** True if the stored member shows that another process has removed the peer, which may have begun a new join since. */
   isUndoneBy(member: Member | undefined): boolean {
-    if (this.#openTopics === undefined) return false;
+    if (!this.#isPrepared) return false;
     return member === undefined || (member.join !== undefined && member.join.id !== this.#join?.id);
   }
 
@@ -81,7 +110,7 @@ export class Joining<Data> {
     const stored = await this.record.update((state) => withPeer(state, this.name, startAt, nowMs));
     this.#join = memberOf(stored, this.name)?.join;
     if (this.#join !== undefined) return this.#finish(this.#join);
-    this.#openTopics = [];
+    this.#enter('ready');
     this.onReadiness();
   }
 
@@ -92,15 +121,13 @@ export class Joining<Data> {
   /** `stored` is the member as a failover has left it. */
   takeRollback(stored: Member | undefined): void {
     const isUndone = stored?.join?.id !== this.#join?.id || stored?.join?.openTopics === undefined;
-    this.#isJoinUndone ||= isUndone;
-    this.#lacksStarts ||= isUndone && this.excludesBatches;
-    this.#doubtStarts();
+    if (isUndone) this.#damage = this.excludesBatches ? 'startsMissing' : 'undone';
+    if (this.#isPrepared && this.#hasStarts) this.#doubtStarts();
   }
 
   /** A write of the record that overlaps a failover hides that failover. Only the topic then shows that its start is lost. */
   async checkStart(topic: string): Promise<void> {
-    const starts = this.#starts;
-    if (!(starts instanceof StartingPoints) || this.openTopics.includes(topic) || !(await starts.isLost(topic))) return;
+    if (this.#openTopics.includes(topic) || !(await this.#kept.get(topic)?.isLost?.())) return;
     // Another process can have removed the peer, and stored the start of a new join.
     await this.record.refresh();
     if (this.#isCancelled) return;
@@ -111,71 +138,54 @@ export class Joining<Data> {
 
   /** The record must not call the join complete while starts are missing. After a crash, the peer would get the excluded history. */
   withMissingStarts(state: ClusterState): ClusterState {
-    return this.#lacksStarts && this.#join !== undefined ? withAllOpen(state, this.name, this.#join) : state;
+    if (this.#damage !== 'startsMissing') return state;
+    assert(this.#join !== undefined, 'only a join has starts');
+    return withAllOpen(state, this.name, this.#join);
   }
 
-  /** The peer is not ready until each start has been found in the store, or has been stored again. */
-  #doubtStarts(): void {
-    const starts = this.#starts;
-    if (starts === undefined) return;
-    this.#isInDoubt = true;
-    if (this.#isRestoring) return;
-    this.#isRestoring = true;
-    this.context.clock.start(async () => {
-      while (this.#isInDoubt) {
-        this.#isInDoubt = false;
-        const fixed = starts.fixedTopics.filter((topic) => !this.openTopics.includes(topic));
-        await this.#rounds.run(new Set(fixed), (topic) => starts.restore(topic));
-        if (this.#isNew && starts instanceof StartingPoints) await this.#prepareReturned(starts);
-      }
-      this.#isNew = false;
-      this.#isRestoring = false;
-      if (this.#lacksStarts) {
-        this.#lacksStarts = false;
-        await this.#storeRest();
-      }
-      this.onReadiness();
-    });
+  get #isPrepared(): boolean {
+    return this.#phase !== 'registering' && this.#phase !== 'preparing';
   }
 
-  /** A topic that was deleted during the join has got no start. If a failover brings it back, it would count as a new topic. */
-  async #prepareReturned(starts: StartingPoints<Data>): Promise<void> {
-    const listed = this.#isJoinUndone ? await this.#rounds.listTopics() : new Set<string>();
-    const withoutStart = listed.difference(new Set(starts.fixedTopics));
-    const doubtful = withoutStart.union(new Set(starts.deletedTopics)).difference(new Set(this.openTopics));
-    await this.#rounds.run(doubtful, async (topic) => {
-      if (withoutStart.has(topic) || (await starts.hasReturned(topic))) await starts.prepare(topic);
-    });
+  get #hasStarts(): boolean {
+    return this.latestJoin !== undefined || this.#kept.size > 0;
+  }
+
+  get #isChecking(): boolean {
+    return this.#phase === 'inDoubt' || this.#phase === 'checking';
+  }
+
+  #enter(phase: Phase): void {
+    assert(NEXT_PHASES[this.#phase].includes(phase), `a join never goes from ${this.#phase} to ${phase}`);
+    this.#phase = phase;
+    assert(this.#damage !== 'startsMissing' || this.#isChecking, 'a peer gets nothing while its starts are missing');
+    assert(this.#join !== undefined || (this.isReady && this.#kept.size === 0), 'a member without a join is ready');
   }
 
   async #finish(join: Join): Promise<void> {
+    this.#enter('preparing');
     const { context, name } = this;
     const isCancelled = (): boolean => this.#isCancelled || context.clock.isOver;
     const isLatest = join.startAt === 'latest';
-    this.#isNew = join.openTopics === undefined;
-    if (this.#isNew) this.greeting.after = 'join';
-    const starts = new StartingPoints(context, name, join, isCancelled);
-    const history = isLatest || join.isRejoin ? undefined : new DeletedHistory(context, name, isCancelled);
-    const needsAll = isLatest || join.openTopics === undefined;
-    const open = new Set([...(needsAll ? await this.#rounds.listTopics() : []), ...(join.openTopics ?? [])]);
+    const isNew = join.openTopics === undefined;
+    if (isNew) this.greeting.after = 'join';
+    const starts = new StartingPoints(context, name, join, this.#kept, isCancelled);
+    const history = isLatest || join.isRejoin ? undefined : new DeletedHistory(context, name, this.#kept, isCancelled);
+    const open = new Set([...(isLatest || isNew ? await this.#rounds.listTopics() : []), ...(join.openTopics ?? [])]);
     const isUnprepared = (topic: string) => join.openTopics?.includes(topic) ?? true;
     const work = this.#rounds.run(open, (topic) =>
       isUnprepared(topic) ? (history ?? starts).prepare(topic) : this.#recall(starts, topic),
     );
-    const patienceMs = history === undefined ? PATIENCE_MS.forStarts : PATIENCE_MS.forHistory;
-    while (this.#openTopics?.length !== 0) {
-      await Promise.race([work, context.clock.sleep(patienceMs)]);
+    while (!this.#isPrepared || this.#openTopics.length > 0) {
+      await Promise.race([work, context.clock.sleep(history === undefined ? PATIENCE_MS : STEP_MS)]);
       if (this.#isCancelled) return;
-      if (open.size > MAX_OPEN_TOPICS || open.size === this.#openTopics?.length) continue;
+      if (open.size > MAX_OPEN_TOPICS || (this.#isPrepared && open.size === this.#openTopics.length)) continue;
       const openTopics = [...open];
       this.#rest = isLatest || open.size > 0 ? openTopics.filter(isUnprepared) : undefined;
       await this.#storeRest();
-      this.#openTopics = openTopics;
-      if (isLatest) this.#starts = starts;
-      else if (history !== undefined && history.fixedTopics.length > 0) this.#starts = history;
-      // A failover can have lost earlier starts, although this write of the record has succeeded.
-      this.#doubtStarts();
-      this.onReadiness();
+      // Once the peer has been ready, a new start could exclude a message that the peer must get.
+      const mayAddStarts = isLatest && isNew && !this.#isPrepared;
+      this.#releaseAllBut(openTopics, mayAddStarts ? () => this.#prepareReturned(starts) : undefined);
     }
     if (!isLatest) return;
     // Until each replica has the starts, a later process must learn them, so that it can store them again.
@@ -184,11 +194,52 @@ export class Joining<Data> {
     await this.#storeRest();
   }
 
+  #releaseAllBut(openTopics: readonly string[], afterCheck?: () => Promise<void>): void {
+    const staysOpen = (topic: string) => this.#openTopics.includes(topic);
+    assert(!this.#isPrepared || openTopics.every(staysOpen), 'a topic that the peer may get never opens again');
+    this.#openTopics = openTopics;
+    // A failover can have lost earlier starts, although the last write of the record has succeeded.
+    if (this.#hasStarts) this.#doubtStarts(afterCheck);
+    else if (!this.isReady) this.#enter('ready');
+    this.onReadiness();
+  }
+
+  /** The peer is not ready until each start has been found in the store, or has been stored again. */
+  #doubtStarts(afterCheck?: () => Promise<void>): void {
+    const wasChecking = this.#isChecking;
+    this.#enter('inDoubt');
+    if (!wasChecking) this.context.clock.start(() => this.#checkStarts(afterCheck));
+  }
+
+  async #checkStarts(afterCheck?: () => Promise<void>): Promise<void> {
+    while (this.#phase === 'inDoubt') {
+      this.#enter('checking');
+      const topics = new Set(this.#kept.keys()).difference(new Set(this.#openTopics));
+      await this.#rounds.run(topics, async (topic) => void (await this.#kept.get(topic)?.restore()));
+      if (afterCheck !== undefined) await afterCheck();
+    }
+    const wereMissing = this.#damage === 'startsMissing';
+    if (wereMissing) this.#damage = 'undone';
+    this.#enter('ready');
+    if (wereMissing) await this.#storeRest();
+    this.onReadiness();
+  }
+
+  /** A topic that was deleted during the join has got no start. If a failover brings it back, it would count as a new topic. */
+  async #prepareReturned(starts: StartingPoints<Data>): Promise<void> {
+    const listed = this.#damage === 'none' ? new Set<string>() : await this.#rounds.listTopics();
+    const withoutStart = listed.difference(this.#kept);
+    const doubtful = withoutStart.union(new Set(starts.deletedTopics)).difference(new Set(this.#openTopics));
+    await this.#rounds.run(doubtful, async (topic) => {
+      if (withoutStart.has(topic) || (await starts.hasReturned(topic))) await starts.prepare(topic);
+    });
+  }
+
   async #storeRest(): Promise<void> {
     const join = this.#join;
-    if (join === undefined) return;
+    assert(join !== undefined, 'only a join has open topics');
     await this.record.update((state) =>
-      this.#lacksStarts ? state : withOpenTopics(state, this.name, join, this.#rest),
+      this.#damage === 'startsMissing' ? state : withOpenTopics(state, this.name, join, this.#rest),
     );
   }
 
@@ -196,6 +247,6 @@ export class Joining<Data> {
   async #recall(starts: StartingPoints<Data>, topic: string): Promise<void> {
     if (await starts.recall(topic)) return;
     await this.record.refresh();
-    if (this.#isJoinUndone) await starts.prepare(topic);
+    if (this.#damage !== 'none') await starts.prepare(topic);
   }
 }

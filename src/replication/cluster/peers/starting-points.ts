@@ -12,6 +12,7 @@ import type { TopicFacts, TopicReads, TopicWrites } from '../store.js';
 import { forgetProgress, hasProgress, loadProgress, storeStart } from '../topics/index.js';
 import { lastPositionOf } from './bounds.js';
 import type { PeersContext } from './context.js';
+import type { KeptStarts } from './kept-starts.js';
 import type { Join } from './state.js';
 
 const VERSION = 1;
@@ -23,8 +24,6 @@ interface TopicStart {
 }
 
 export class StartingPoints<Data> {
-  /** The starts that this process has fixed or found. A failover of the store can lose them, and they could not be found again. */
-  readonly #fixed = new Map<string, TopicStart>();
   /** The highest generation that this process has seen, for each name whose topic has been deleted. */
   readonly #generations = new Map<string, number>();
   readonly #key: string;
@@ -33,13 +32,10 @@ export class StartingPoints<Data> {
     private readonly context: PeersContext<Data>,
     private readonly peer: string,
     private readonly join: Join,
+    private readonly kept: KeptStarts,
     private readonly isCancelled: () => boolean,
   ) {
     this.#key = `start/${peer}`;
-  }
-
-  get fixedTopics(): readonly string[] {
-    return [...this.#fixed.keys()];
   }
 
   get deletedTopics(): readonly string[] {
@@ -56,16 +52,7 @@ export class StartingPoints<Data> {
   /** Learns the start that an earlier process has fixed. Returns false if the topic has none. */
   async recall(name: string): Promise<boolean> {
     await this.#change(name, async (topic, facts) => void (await this.#recall(name, topic, facts)));
-    return this.#fixed.has(name);
-  }
-
-  /** True if the topic has had a start in its present generation, and lacks it now. */
-  async isLost(name: string): Promise<boolean> {
-    const start = this.#fixed.get(name);
-    const topic = this.context.store.topic(name);
-    if (start === undefined || (await this.#lastJoinOf(topic)) === this.join.id) return false;
-    const { exists, generation } = await readFacts(topic);
-    return exists && generation === start.facts.generation;
+    return this.kept.has(name);
   }
 
   /** True if a failover has brought back a topic that this process has seen deleted. */
@@ -74,10 +61,19 @@ export class StartingPoints<Data> {
     return seen !== undefined && (await readFacts(this.context.store.topic(name))).generation < seen;
   }
 
-  /** Stores the start of a topic again if the store has lost it. */
-  async restore(name: string): Promise<void> {
-    const start = this.#fixed.get(name);
-    if (start === undefined || (await this.#lastJoinOf(this.context.store.topic(name))) === this.join.id) return;
+  #keep(name: string, start: TopicStart): void {
+    this.kept.set(name, { restore: () => this.#restore(name, start), isLost: () => this.#isLost(name, start) });
+  }
+
+  async #isLost(name: string, start: TopicStart): Promise<boolean> {
+    const topic = this.context.store.topic(name);
+    if ((await this.#lastJoinOf(topic)) === this.join.id) return false;
+    const { exists, generation } = await readFacts(topic);
+    return exists && generation === start.facts.generation;
+  }
+
+  async #restore(name: string, start: TopicStart): Promise<void> {
+    if ((await this.#lastJoinOf(this.context.store.topic(name))) === this.join.id) return;
     await this.#change(name, async (topic, facts) => {
       if (facts.generation === start.facts.generation)
         await this.#store(topic, facts, await withinLogs(topic, facts, start));
@@ -91,7 +87,7 @@ export class StartingPoints<Data> {
     const positions: [number, SourcePosition | undefined][] = [];
     for (const { segmentId } of segmentsOf(facts)) positions.push([segmentId, await lastPositionOf(topic, segmentId)]);
     const start = { facts, positions };
-    this.#fixed.set(name, start);
+    this.#keep(name, start);
     await this.#store(topic, facts, start);
   }
 
@@ -102,7 +98,7 @@ export class StartingPoints<Data> {
       const progress = await loadProgress(topic, this.#pairOf(facts), segment);
       if (progress !== undefined) positions.push([segment.segmentId, progress.startAfter]);
     }
-    this.#fixed.set(name, { facts, positions });
+    this.#keep(name, { facts, positions });
     return true;
   }
 
