@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import { formatShape, shapeOf } from '../../../src/modules/join-lattice/index.js';
 import { createLayout, type Layout } from '../../../src/modules/layout/index.js';
 import { bucketHash, cutRange, FULL_RANGE, hashKey, segmentHash } from '../../../src/modules/ring/index.js';
@@ -176,4 +177,24 @@ export function layoutStage<Name extends string>(
       }
     },
   };
+}
+
+/** Each cluster has the messages that their origins still have, none twice, none of another generation, and each key in its order. */
+export function expectCopies(stage: Stage, topic: string) {
+  const surviving = stage.all.flatMap((one) => one.messages(topic).filter(({ origin }) => origin === one.name));
+  for (const one of stage.all) {
+    const messages = one.messages(topic);
+    const numbers = new Set(messages.map(({ number }) => number));
+    expect(
+      surviving.filter(({ number }) => !numbers.has(number)),
+      `missing on ${one.name}`,
+    ).toEqual([]);
+    const last = new Map<string, number>();
+    const wrong = messages.filter(({ origin, key, number, generation }) => {
+      const isInOrder = number > (last.get(`${origin} ${key}`) ?? -1);
+      last.set(`${origin} ${key}`, number);
+      return !isInOrder || generation !== defined(one.store.factsOf(topic)).generation;
+    });
+    expect(wrong, `repeated, late or deleted on ${one.name}`).toEqual([]);
+  }
 }

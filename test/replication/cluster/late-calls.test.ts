@@ -1,0 +1,59 @@
+/** A call of the store can end after later calls. Its result must then change nothing. */
+import { describe, expect, it, vi } from 'vitest';
+import { newStage } from './stage.js';
+
+describe('a late call of the store', () => {
+  it('a late save of progress does not overwrite the starting point of a later join', async () => {
+    const { east, west, pass, settle } = newStage(['east', 'west']);
+    east.create('orders');
+    const replication = east.start();
+    await pass(5_000);
+    const late = Promise.withResolvers<void>();
+    east.store.before = (call) => call === 'transaction' && late.promise;
+    const transactions = east.store.calls.get('transaction') ?? 0;
+    east.produce('orders', 'copied');
+    await pass(10_000);
+    expect(east.store.calls.get('transaction')).toBeGreaterThan(transactions);
+    east.store.before = undefined;
+
+    await settle(replication.removePeer('west'));
+    east.produce('orders', 'excluded');
+    await settle(replication.addPeer('west', east.peer('west', { startAt: 'latest' })));
+    await pass(5_000);
+    late.resolve();
+    await pass(100);
+    east.start();
+    east.produce('orders', 'new');
+    await pass(5_000);
+
+    expect(west.store.data('orders')).toEqual(['copied', 'new']);
+  });
+
+  it('a late read that shows a deletion does not remove the topic that has been created since', async () => {
+    const { east, west, pass, settle } = newStage(['east', 'west']);
+    east.create('orders');
+    const replication = east.start();
+    await pass(5_000);
+
+    const late = Promise.withResolvers<void>();
+    const reads = east.store.topic('orders');
+    east.store.delete('orders');
+    const deleted = east.store.factsOf('orders');
+    const facts = vi.fn(() => late.promise.then(() => deleted));
+    vi.spyOn(east.store, 'topic').mockReturnValueOnce({ ...reads, facts });
+    replication.wake('orders');
+    await pass(100);
+    expect(facts).toHaveBeenCalledOnce();
+
+    west.store.delete('orders');
+    east.create('orders');
+    await settle(replication.untilCopied(east.produce('orders', 'new')));
+    await pass(10_000);
+    const status = replication.topicStatus('orders');
+    expect(status).toMatchObject({ topic: { generation: 1 }, peers: [{ state: 'caughtUp' }] });
+    late.resolve();
+    await pass(0);
+
+    expect(replication.topicStatus('orders')).toEqual(status);
+  });
+});
