@@ -286,7 +286,8 @@ describe('a standby that only receives', () => {
       await pass(SECOND);
       return reads;
     };
-    expect((await readsAfterStart()) - (await readsAfterStart())).toBe(40);
+    // A read of the search has 1,000 batches.
+    expect((await readsAfterStart()) - (await readsAfterStart())).toBe(10);
     trimWest();
     expect(west.store.data('orders')).toEqual([]);
   });

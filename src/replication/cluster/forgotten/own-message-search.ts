@@ -6,12 +6,12 @@ import {
   type SourcePosition,
 } from '../../../modules/entry/index.js';
 import { checkVersion, refuseArgument } from '../../../modules/errors.js';
+import { SCAN_LIMIT } from '../peers/index.js';
 import { inTransaction, layoutOf, readFacts, readRecord, segmentPrefix } from '../records.js';
-import type { ClusterStore, ReadLimit, TopicFacts, TopicId, TopicReads } from '../store.js';
+import type { ClusterStore, TopicFacts, TopicId, TopicReads } from '../store.js';
 import { readNext } from '../topics/looks.js';
 
 const VERSION = 1;
-const LIMIT: ReadLimit = { maxBatches: 256, maxBytes: 2 ** 20 };
 /** After its first look, the search stores its position once for so many reads. The next process repeats the others. */
 const READS_PER_SAVE = 16;
 
@@ -26,7 +26,7 @@ export interface SegmentSearch {
 
 export class OwnMessageSearch<Data> {
   #facts: TopicFacts | undefined;
-  #segments = new Map<number, SegmentSearch>();
+  readonly #segments = new Map<number, SegmentSearch>();
 
   constructor(
     private readonly store: ClusterStore<Data>,
@@ -51,7 +51,7 @@ export class OwnMessageSearch<Data> {
     const topic = this.store.topic(this.name);
     const facts = await readFacts(topic);
     const { segments } = layoutOf(facts);
-    if (!facts.exists || !isSameLog(facts, this.#facts)) this.#segments = new Map();
+    if (!facts.exists || !isSameLog(facts, this.#facts)) this.#segments.clear();
     for (const segmentId of this.#segments.keys()) if (!segments.has(segmentId)) this.#segments.delete(segmentId);
     this.#facts = facts;
 
@@ -107,7 +107,7 @@ async function loadSearch<Data>(
 
 /** Returns false at the end of the segment. */
 async function readOn<Data>(topic: TopicReads<Data>, segmentId: number, search: SegmentSearch): Promise<boolean> {
-  const { batches } = await readNext(topic, segmentId, search.copiesUpTo, LIMIT);
+  const { batches } = await readNext(topic, segmentId, search.copiesUpTo, SCAN_LIMIT);
   for (const { position, isCopy } of batches) {
     if (!isAfter(position, search.copiesUpTo)) {
       refuseArgument('a position in the result of read', position, 'after the position before it');

@@ -11,8 +11,6 @@ import { OwnMessageSearch, type SegmentSearch } from './own-message-search.js';
 const MAX_LOOKS = 8;
 /** The pause between two looks at one topic. */
 const REST_MS = 2_000;
-/** The looks in turn make about one call of the store in this time. */
-const CALL_EVERY_MS = TICK_MS;
 
 interface Entry<Data> {
   readonly name: string;
@@ -78,7 +76,8 @@ export class OwnMessages<Data> {
     const [next] = nowMs < this.#nextTurnMs ? [] : this.#inTurn.next();
     if (next !== undefined) {
       this.lookSoon(next);
-      this.#nextTurnMs = nowMs + CALL_EVERY_MS * (this.#entries.get(next)?.search.calls ?? 1);
+      // The looks in turn make about one call of the store in each tick.
+      this.#nextTurnMs = nowMs + TICK_MS * (this.#entries.get(next)?.search.calls ?? 1);
     }
     for (const entry of this.#wanted) {
       if (this.#looks >= MAX_LOOKS) return;

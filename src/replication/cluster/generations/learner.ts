@@ -4,6 +4,7 @@
  */
 import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { ClusterClock } from '../clock.js';
+import { RECHECK_MS } from '../intervals.js';
 import type { PeerLink } from '../link/index.js';
 import { inTransaction, readFacts } from '../records.js';
 import type { ClusterStore, TopicId } from '../store.js';
@@ -12,8 +13,6 @@ import { digestOf } from './digest.js';
 import { readGenerations } from './listing.js';
 import { saveGeneration } from './store-parts.js';
 
-/** A later round finds a topic that was created and deleted during an outage, and repeats what a failover has undone. */
-const ROUND_EVERY_MS = 600_000;
 const RETRY_MS = 10_000;
 
 /** A peer that has joined. Its link closes when it leaves. */
@@ -90,7 +89,8 @@ export class Learner<Data> {
       failures.push(cause);
     }
     const { nowMs } = this.clock;
-    this.#dueMs.set(peer, nowMs + (failures.length > 0 ? RETRY_MS : ROUND_EVERY_MS - (nowMs % ROUND_EVERY_MS)));
+    // A later round finds a topic that was created and deleted during an outage, and repeats what a failover has undone.
+    this.#dueMs.set(peer, nowMs + (failures.length > 0 ? RETRY_MS : RECHECK_MS - (nowMs % RECHECK_MS)));
     if (failures.length === 0 || this.peers.get(peer.name) !== peer) return;
     const facts = { peer: peer.name, cause: failures[0] };
     this.clock.report('callFailed', 'learning the generations of the peer has failed', facts);

@@ -3,7 +3,6 @@
  * a time, and begins a new term whenever the store contradicts its memory, so that the peers accept its state at once.
  */
 
-import { backoffMs } from '../../../modules/backoff.js';
 import { IsthmusError, show } from '../../../modules/errors.js';
 import { type Shape, shapeOf } from '../../../modules/join-lattice/index.js';
 import { NO_MARKS, type PeerState, uniteMarks } from '../../../modules/merge-rule/internal.js';
@@ -23,7 +22,6 @@ import type { StoreCalls } from './store-calls.js';
 import { Conflict, putRecord, readStored, type Stored } from './stored.js';
 import { type Push, Term, type TermEvent, type TermOwner } from './term.js';
 
-const BACKOFF = { initialMs: 100, maxMs: 30_000 };
 /** How often a request is tried, if other changes of the layout keep coming first. */
 const REQUEST_ATTEMPTS = 5;
 
@@ -161,7 +159,7 @@ export class Controller implements TermOwner {
     if (this.#isRetryDue) return;
     this.#isRetryDue = true;
     clock.start(async () => {
-      await clock.sleep(backoffMs(BACKOFF, this.#failures++));
+      await clock.backOff(++this.#failures);
       this.#isRetryDue = false;
       this.check();
     });

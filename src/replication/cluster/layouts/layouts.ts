@@ -22,7 +22,7 @@ export class Layouts {
   readonly #controllers = new Map<string, Controller>();
   readonly #shared: Surroundings;
   #peers: readonly string[] = [];
-  #onPeersKnown: () => void = () => undefined;
+  readonly #peersKnown = Promise.withResolvers<void>();
 
   constructor(private readonly options: LayoutsOptions) {
     this.#shared = {
@@ -30,16 +30,14 @@ export class Layouts {
       calls: new StoreCalls(options),
       exchanges: new Exchanges(options),
       peers: () => this.#peers,
-      ready: new Promise((resolve) => {
-        this.#onPeersKnown = resolve;
-      }),
+      ready: this.#peersKnown.promise,
       onEnd: (name) => this.#controllers.delete(name),
     };
   }
 
   /** Takes all stored peers, also those that are absent or paused. No layout changes before the first call. */
   setPeers(peers: readonly string[]): void {
-    this.#onPeersKnown();
+    this.#peersKnown.resolve();
     if (peers.length === this.#peers.length && peers.every((peer) => this.#peers.includes(peer))) return;
     this.#peers = [...peers];
     for (const controller of this.#controllers.values()) controller.check();

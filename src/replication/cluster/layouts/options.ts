@@ -17,6 +17,7 @@ export interface LayoutsClock {
   readonly nowMs: number;
   readonly elapsedMs: number;
   sleep(ms: number): Promise<void>;
+  backOff(failures: number): Promise<void>;
   start(task: () => Promise<unknown>): void;
   call<Value>(name: string, work: () => Promise<Value>, place: Place): Promise<Outcome<Value>>;
   report(code: 'callFailed' | 'mergeDropped' | 'capsExceeded', problem: string, place: Place): unknown;

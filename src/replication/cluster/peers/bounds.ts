@@ -7,7 +7,8 @@ import { coverTogether } from '../../../modules/ring/index.js';
 import { readSegment } from '../records.js';
 import type { ReadLimit, TopicReads } from '../store.js';
 
-const LIMIT: ReadLimit = { maxBatches: 1_000, maxBytes: 4 * 2 ** 20 };
+/** For reads that go through a whole segment, and keep only positions. */
+export const SCAN_LIMIT: ReadLimit = { maxBatches: 1_000, maxBytes: 2 ** 20 };
 
 /** The position of the last batch that a segment has had. Without `lastPosition` in the store, this reads the whole segment. */
 export async function lastPositionOf<Data>(
@@ -17,7 +18,7 @@ export async function lastPositionOf<Data>(
   if (topic.lastPosition !== undefined) return (await topic.lastPosition(segmentId)) ?? undefined;
   let last: SourcePosition | undefined;
   for (;;) {
-    const result = await readSegment(topic, segmentId, last, LIMIT);
+    const result = await readSegment(topic, segmentId, last, SCAN_LIMIT);
     const position = result.batches.at(-1)?.position;
     if (position === undefined) return later(last, result.deletedUpTo ?? undefined);
     if (last !== undefined && !isAfter(position, last)) {
@@ -35,7 +36,7 @@ export async function deletedHistoryOf<Data>(
   const history: [Segment, SourcePosition | undefined][] = [];
   for (const segment of layout.segments.values()) {
     const { batches, deletedUpTo } = await readSegment(topic, segment.segmentId, undefined, {
-      ...LIMIT,
+      ...SCAN_LIMIT,
       maxBatches: 1,
     });
     // A store may delete in any order. A start after `deletedUpTo` would then exclude a batch that exists.

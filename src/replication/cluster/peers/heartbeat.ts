@@ -2,13 +2,13 @@
  * Sends a probe to a peer that has had no request for some seconds, as in a cluster without topics. The peer can then distinguish a quiet sender
  * from a sender that has ended. A paused peer gets no probe, because it gets no messages either.
  */
+import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { GuardedPeer, SenderControls } from '../topics/index.js';
 import { formatRequest } from '../wire/index.js';
 import type { PeersContext, Senders } from './context.js';
 
 /** The checks of quiet topics come more often, so they need no probes beside them. */
 const QUIET_MS = 5_000;
-const LOOK_EVERY_MS = 1_000;
 /** A peer that has not answered the last request is slow, or the request is lost. More probes would only add to the load. */
 const PATIENCE_MS = 30_000;
 
@@ -35,7 +35,7 @@ export function withHeartbeats<Data>(
     const joined = senders.join(name, { ...peer, send });
     clock.start(async () => {
       for (;;) {
-        await clock.sleep(LOOK_EVERY_MS);
+        await clock.sleep(TICK_MS);
         const sender = senders.peers.get(name);
         if (sender !== joined) return;
         if (!sender.isRunning || clock.nowMs - last.sentAtMs < last.quietMs) continue;

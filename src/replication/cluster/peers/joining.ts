@@ -1,5 +1,6 @@
 /** Makes a peer a member, and keeps its starting points through a failover of the store. */
 import { assert } from '../assert.js';
+import { REFRESH_MS } from '../intervals.js';
 import type { Greeting } from '../wire/index.js';
 import type { PeersContext, Senders } from './context.js';
 import { DeletedHistory, STEP_MS } from './deleted-history.js';
@@ -9,9 +10,7 @@ import { type ClusterState, type Join, type Member, memberOf, withAllOpen, withO
 import type { StateRecord } from './state-record.js';
 import { TopicRounds } from './topic-rounds.js';
 
-/** After this time, the peer no longer waits for a few topics that fail or hang. */
-const PATIENCE_MS = 5_000;
-/** The names of those topics must fit into the record of the cluster. */
+/** The peer does not wait long for so many topics that fail or hang. Their names must fit into the record of the cluster. */
 const MAX_OPEN_TOPICS = 100;
 
 /** The peer gets messages only in the phase `ready`. */
@@ -177,7 +176,7 @@ export class Joining<Data> {
       isUnprepared(topic) ? (history ?? starts).prepare(topic) : this.#recall(starts, topic),
     );
     while (!this.#isPrepared || this.#openTopics.length > 0) {
-      await Promise.race([work, context.clock.sleep(history === undefined ? PATIENCE_MS : STEP_MS)]);
+      await Promise.race([work, context.clock.sleep(history === undefined ? REFRESH_MS : STEP_MS)]);
       if (this.#isCancelled) return;
       if (open.size > MAX_OPEN_TOPICS || (this.#isPrepared && open.size === this.#openTopics.length)) continue;
       const openTopics = [...open];

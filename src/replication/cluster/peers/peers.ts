@@ -1,5 +1,6 @@
 /** The peers of a cluster, and the operations on them. Each operation is stored first, and the senders then follow the stored state. */
 import { checkObject, refuseArgument } from '../../../modules/errors.js';
+import { REFRESH_MS } from '../intervals.js';
 import type { Peer } from '../options.js';
 import type { BlockedBatch } from '../peer-status.js';
 import { checkPeer } from '../settings.js';
@@ -7,7 +8,7 @@ import type { PeersContext, Senders } from './context.js';
 import { GivenPeer } from './given-peer.js';
 import {
   isRemoved,
-  MAX_SENDERS,
+  MAX_NAMES,
   memberOf,
   needsRecord,
   type OtherSender,
@@ -17,9 +18,6 @@ import {
   withSender,
 } from './state.js';
 import { StateRecord } from './state-record.js';
-
-/** The record is read so often, to find a failover of the store, or a change by another process. */
-const REFRESH_MS = 5_000;
 
 /** What the status shows of a peer, apart from its sender. */
 export interface Membership {
@@ -105,7 +103,7 @@ export class Peers<Data> {
     const { clock, settings } = this.context;
     const { state } = this.#record;
     if (this.#given.has(name) || (state !== undefined && !needsRecord(state, name, isBack))) return;
-    if (this.#newSenders.has(name) || this.#newSenders.size >= MAX_SENDERS) return;
+    if (this.#newSenders.has(name) || this.#newSenders.size >= MAX_NAMES) return;
     this.#newSenders.set(name, isBack);
     clock.start(async () => {
       const nowMs = settings.now();

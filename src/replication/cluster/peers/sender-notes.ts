@@ -3,14 +3,10 @@
  * of the cluster, and the replication takes the note at its next read. The store has no lock for the record, so a note can overwrite a write
  * of the replication. A note keeps the revision, so the replication notices that, and repeats its write.
  */
+import { RECHECK_MS, REFRESH_MS } from '../intervals.js';
 import type { ReceiverOptions } from '../options.js';
 import type { ClusterStore } from '../store.js';
-import { isRemoved, MAX_SENDERS, needsRecord, parseState, withNotes } from './state.js';
-
-/** A write can remove a note, so the record is read again until the replication has taken the note. */
-const RETRY_MS = 5_000;
-/** A restore of the store can remove a sender from the record. After a failover, a running replication repairs the record much sooner. */
-const RECHECK_MS = 10 * 60_000;
+import { isRemoved, MAX_NAMES, needsRecord, parseState, withNotes } from './state.js';
 
 interface Check {
   readonly atMs: number;
@@ -32,8 +28,9 @@ export class SenderNotes {
   take(sender: string, isBack: boolean): void {
     const last = this.#checks.get(sender);
     if (!isBack && last !== undefined && this.#ageOf(last) < last.pauseMs) return;
-    if (last === undefined && this.#checks.size >= MAX_SENDERS) this.#checks.clear();
-    const check = { atMs: this.options.now(), pauseMs: RETRY_MS, isBack: isBack || last?.isBack === true };
+    if (last === undefined && this.#checks.size >= MAX_NAMES) this.#checks.clear();
+    // A write can remove a note, so the record is read again until the replication has taken the note.
+    const check = { atMs: this.options.now(), pauseMs: REFRESH_MS, isBack: isBack || last?.isBack === true };
     this.#checks.set(sender, check);
     // A later request retries a failure. The replication reports a record that cannot be used.
     this.#note(sender, check).catch(() => undefined);
@@ -46,7 +43,7 @@ export class SenderNotes {
     // Without a record, no replication has run on this store.
     if (typeof text !== 'string' || state === undefined) return;
     if (!needsRecord(state, sender, check.isBack)) check.pauseMs = RECHECK_MS;
-    else if (!state.notes.includes(sender) && state.notes.length < MAX_SENDERS && this.#ageOf(check) < RETRY_MS) {
+    else if (!state.notes.includes(sender) && state.notes.length < MAX_NAMES && this.#ageOf(check) < REFRESH_MS) {
       await this.store.saveState(withNotes(text, [...state.notes, sender]));
     }
   }

@@ -2,9 +2,8 @@
 import { checkInteger, checkVersion, IsthmusError, isRecord, messageOf, show } from '../../../modules/errors.js';
 
 const VERSION = 1;
-/** The record must stay small, because each change writes all of it. */
-const MAX_PAUSED_TOPICS = 1_000;
-export const MAX_SENDERS = 1_000;
+/** Limits the senders, and the paused topics of each peer. The record must stay small, because each change writes all of it. */
+export const MAX_NAMES = 1_000;
 /** Only so many processes can write the record at one time without undoing each other's changes. */
 const MAX_WRITERS = 8;
 const NAME = 'the record of loadState';
@@ -91,7 +90,7 @@ export function withoutPeer(state: ClusterState, name: string): ClusterState {
 /** True if the sender is no peer, is not stored yet, and fits into the record. */
 function isNewSender(state: ClusterState, name: string): boolean {
   const isKnown = memberOf(state, name) !== undefined || isOtherSender(state, name);
-  return !isKnown && state.otherSenders.length < MAX_SENDERS;
+  return !isKnown && state.otherSenders.length < MAX_NAMES;
 }
 
 /** True if the name was removed, and its cluster has not returned. */
@@ -142,8 +141,8 @@ export function withPause(
 ): ClusterState {
   const others = knownMember(state, name).pausedTopics.filter((one) => one !== topic);
   if (topic === undefined) return withMember(state, name, (member) => ({ ...member, isPaused }));
-  if (isPaused && others.length >= MAX_PAUSED_TOPICS) {
-    const rule = `at most ${MAX_PAUSED_TOPICS} topics can be paused for one peer. Pause the whole peer instead`;
+  if (isPaused && others.length >= MAX_NAMES) {
+    const rule = `at most ${MAX_NAMES} topics can be paused for one peer. Pause the whole peer instead`;
     throw new IsthmusError('tooLarge', `the topic ${show(topic)} cannot be paused for ${show(name)}: ${rule}`);
   }
   const pausedTopics = isPaused ? [...others, topic] : others;
