@@ -50,7 +50,7 @@ describe('a late call of the store', () => {
     await settle(replication.untilCopied(east.produce('orders', 'new')));
     await pass(10_000);
     const status = replication.topicStatus('orders');
-    expect(status).toMatchObject({ topic: { generation: 1 }, peers: [{ state: 'caughtUp' }] });
+    expect(status).toMatchObject({ generation: 1, peers: [{ state: 'caughtUp' }] });
     late.resolve();
     await pass(0);
 
