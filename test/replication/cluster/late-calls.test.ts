@@ -29,23 +29,20 @@ describe('a late call of the store', () => {
     expect(west.store.data('orders')).toEqual(['copied', 'new']);
   });
 
-  it('a late read that shows a deletion does not remove the topic that has been created since', async () => {
-    const { east, west, pass, settle } = newStage(['east', 'west']);
-    east.create('orders');
+  it('a late read of the facts does not replace a topic with its deleted generation', async () => {
+    const { east, pass, settle } = newStage(['east', 'west']);
     const replication = east.start();
     await pass(5_000);
-
     const late = Promise.withResolvers<void>();
-    const reads = east.store.topic('orders');
-    east.store.delete('orders');
-    const deleted = east.store.factsOf('orders');
-    const facts = vi.fn(() => late.promise.then(() => deleted));
-    vi.spyOn(east.store, 'topic').mockReturnValueOnce({ ...reads, facts });
-    replication.wake('orders');
-    await pass(100);
+    east.create('orders');
+    const firstFacts = east.store.factsOf('orders');
+    const facts = vi.fn(() => late.promise.then(() => firstFacts));
+    const reads = { ...east.store.topic('orders'), facts };
+    vi.spyOn(east.store, 'topic').mockReturnValueOnce(reads);
+    await pass(300);
     expect(facts).toHaveBeenCalledOnce();
 
-    west.store.delete('orders');
+    east.delete('orders');
     east.create('orders');
     await settle(replication.untilCopied(east.produce('orders', 'new')));
     await pass(10_000);
