@@ -199,6 +199,25 @@ describe('the record of a cluster', () => {
     expect([storedPeers(store.state), sent, codes()]).toMatchObject([[{ isPaused: true }], [], ['sourceRestored']]);
   });
 
+  it('is retried with a backoff if the store loses each write during a join at the latest message', async () => {
+    const { start, peer, produce, pass, east: store, west, codes } = operatorStage();
+    produce('a', 'old');
+    const loads = () => store.calls.get('loadState') ?? 0;
+    store.before = (call) => {
+      // Without a backoff, the calls would never let the time pass.
+      if (call === 'loadState' && loads() < 1_000) store.state = undefined;
+    };
+    start({ west: peer('west', { startAt: 'latest' }) });
+    await pass(MINUTE);
+    expect(loads()).toBeLessThan(50);
+    expect(codes()).toContain('sourceRestored');
+
+    store.before = undefined;
+    produce('a', 'new');
+    await pass(MINUTE);
+    expect(west.data('a')).toEqual(['new']);
+  });
+
   it.each([
     ['its first write', ['a']],
     ['its second write', ['a', 'b']],

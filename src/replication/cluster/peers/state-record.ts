@@ -36,6 +36,8 @@ export class StateRecord<Data> {
   #known: ClusterState | undefined;
   #firstWrite: ClusterState | undefined;
   #isRefused = false;
+  /** The reads in a row that have lacked the last write. */
+  #rollbacks = 0;
   #failure: string | undefined;
   /** The start of the present read and write. It is undefined between them. */
   #busySinceMs: number | undefined;
@@ -75,6 +77,8 @@ export class StateRecord<Data> {
     await undefined;
     while (this.#updates.length > 0) {
       this.#busySinceMs = this.context.clock.nowMs;
+      // A rollback can cause the next update, so a store that keeps no write would be called without a pause.
+      if (this.#rollbacks > 1) await this.context.clock.backOff(this.#rollbacks - 1);
       await this.#apply(this.#updates.splice(0));
     }
     this.#busySinceMs = undefined;
@@ -119,6 +123,7 @@ export class StateRecord<Data> {
     const known = this.#known;
     if (known === undefined) return stored ?? emptyState(this.context.settings.cluster);
     const fate = fateOf(known, stored, this.#firstWrite);
+    this.#rollbacks = fate === 'kept' ? 0 : this.#rollbacks + 1;
     if (fate === 'kept') return stored ?? known;
     if (fate === 'undone') {
       this.context.clock.report('sourceRestored', 'the store has lost a write of saveState, which is repeated', {});
