@@ -270,6 +270,25 @@ describe("a peer with startAt: 'latest'", () => {
     expect(sent).toEqual(['1']);
   });
 
+  it('names a store that keeps no record of a topic, and retries the start with a backoff', async () => {
+    const { start, peer, produce, pass, east: store, sent } = operatorStage();
+    produce('a', 'old');
+    const commits = () => store.calls.get('committed') ?? 0;
+    store.before = (call) => {
+      // Without a backoff, the calls would never let the time pass.
+      if (call === 'committed' && commits() < 1_000) store.records('a').clear();
+    };
+    const east = start({ west: peer('west', LATEST) });
+    await pass(MINUTE);
+    expect(commits()).toBeLessThan(50);
+    expect(east.status().problems).toEqual([expect.stringContaining('get does not return the record "start/west"')]);
+
+    store.before = undefined;
+    produce('a', 'new');
+    await pass(MINUTE);
+    expect(sent).toEqual(['new']);
+  });
+
   it('takes no excluded batch for a new one when a failover has removed the batch of its starting point', async () => {
     const { start, peer, produce, run, pass, east: store, sent, codes } = operatorStage();
     produce('a', 'old');

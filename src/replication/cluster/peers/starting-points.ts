@@ -5,7 +5,7 @@
 
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import { earliest } from '../../../modules/entry/index.js';
-import { checkVersion } from '../../../modules/errors.js';
+import { checkVersion, IsthmusError, show } from '../../../modules/errors.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { inTransaction, layoutOf, readFacts, readRecord } from '../records.js';
 import type { TopicFacts, TopicReads, TopicWrites } from '../store.js';
@@ -78,6 +78,9 @@ export class StartingPoints<Data> {
       if (facts.generation === start.facts.generation)
         await this.#store(topic, facts, await withinLogs(topic, facts, start));
     });
+    // Otherwise the next loop would miss the start again, and so on without a pause.
+    if (!(await this.#isLost(name, start)) || this.isCancelled()) return;
+    throw new IsthmusError('invalidState', `get does not return the record ${show(this.#key)} that put has stored`);
   }
 
   async #fix(name: string, topic: TopicWrites<Data>, facts: TopicFacts): Promise<void> {
