@@ -174,6 +174,22 @@ const ROWS: readonly Row[] = [
     'is written again, without a report, if the late write of a crashed process replaces its first write',
   ],
   [
+    'a store that loses each write of the record is called without a pause',
+    'peers/state-record.ts',
+    'this.#rollbacks > 1',
+    'false',
+    'peers',
+    'is retried with a backoff if the store loses each write',
+  ],
+  [
+    'a start that the store does not keep is stored again without a pause',
+    'peers/starting-points.ts',
+    '!(await this.#isLost(name, start)) || this.isCancelled()',
+    'true',
+    'starting-point',
+    'names a store that keeps no record of a topic',
+  ],
+  [
     'the record of another cluster is used',
     'peers/state.ts',
     'checkName(json.cluster, cluster);',

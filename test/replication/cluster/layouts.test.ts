@@ -305,6 +305,11 @@ describe('changeLayout', () => {
     }
   });
 
+  it('names a store that lacks put', async () => {
+    const { east } = layoutStage(['east'], { stores: { east: { without: ['put' as never] } } });
+    await expect(east.split()).rejects.toThrow('the topic of the store.put is undefined');
+  });
+
   it('rejects if its transaction fails, and does not make the change later', async () => {
     const stage = layoutStage(TWO);
     stage.east.store.before = failing('saveLayout');

@@ -1,5 +1,5 @@
 /** What a controller keeps in the store: the layout with its windows, and one record with its term and the requested merges. */
-import { checkInteger, checkVersion, IsthmusError, show } from '../../../modules/errors.js';
+import { checkFunctions, checkInteger, checkVersion, IsthmusError, show } from '../../../modules/errors.js';
 import { hasShape, type Layout } from '../../../modules/layout/index.js';
 import { type ColdMarks, checkMarks, equalMarks, NO_MARKS } from '../../../modules/merge-rule/internal.js';
 import { type DedupSnapshot, inheritedWindows, type StoredWindow } from '../../send-queue/index.js';
@@ -34,6 +34,7 @@ export async function readStored(topic: TopicReads<unknown>): Promise<Stored | u
 }
 
 export function putRecord(topic: TopicWrites<unknown>, { generation, term, coldMarks }: Stored): Promise<unknown> {
+  checkFunctions('the topic of the store', topic, 'put');
   return topic.put(KEY, JSON.stringify({ version: VERSION, generation, term, coldMarks }));
 }
 
