@@ -51,6 +51,7 @@ async function passCopyInLoop(stage: ForkStage): Promise<void> {
   await receiveCopy(stage);
   east.store.before = (call) => call === 'read' && stage.time.wait(100);
   east.replication.wake('t');
+  await pass(50);
   await settle(east.replication.pause('west'));
   east.store.before = undefined;
   await settle(east.replication.resume('west'));

@@ -132,7 +132,7 @@ describe('replicateCluster', () => {
     await pass(5_000);
     // The request with the first batch never arrives.
     east.to('west').before = ({ batches }) => (batches.length > 0 ? new Promise(() => undefined) : undefined);
-    east.produce('orders', 'held');
+    east.produce('orders', 'held by a loop'.padEnd(300_000));
     await pass(200);
     east.produce('orders', 'unread');
     east.store.trim('orders');

@@ -341,7 +341,7 @@ describe('the lag of a peer that has all writes', () => {
 
 describe('the health of a cluster whose polls take over a minute', () => {
   it('is unknown, names the cause, and is never healthy while a write is over a minute old', async () => {
-    // Each poll of these topics costs 11 calls, so a round takes 94 s.
+    // Each poll of these topics costs 11 calls, so a round takes 94 s. The polls that release the writes take some more.
     const { east, west, pass } = newStage(['east', 'west'], { without: ['backlog'] });
     const layout = createLayout({ segments: 10, buckets: 1, nowMs: 1 });
     const names = Array.from({ length: 600 }, (_, i) => east.store.create(`topic ${i}`, layout).name);
@@ -358,10 +358,10 @@ describe('the health of a cluster whose polls take over a minute', () => {
     }
     expect([...healths]).toEqual(['unknown']);
     expect(replication.status().problems).toEqual([
-      expect.stringMatching(/can be up to 9\d s behind, because the last look at the topic "topic \d+" is that old/),
+      expect.stringMatching(/can be up to (9\d|10\d) s behind, because the last look at the topic "topic \d+" is that old/),
     ]);
     const listed = replication.laggingTopics({ limit: 3 });
-    expect(listed.map(({ reason }) => reason)).toEqual(Array(3).fill(expect.stringMatching(/last look was 9\d s ago/)));
+    expect(listed.map(({ reason }) => reason)).toEqual(Array(3).fill(expect.stringMatching(/last look was (9\d|10\d) s ago/)));
     expect(listed[0]?.lagMs).toBe(east.peerStatus('west')?.lagMs);
   }, 60_000);
 });

@@ -109,9 +109,12 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     this.list.tick();
     this.#reportOverdue();
     const isPolling = this.#isPolling;
-    for (const name of this.#due) this.#pollInBudget(name);
-    this.#due.clear();
     const isBusy = isStoreBusy();
+    for (const name of this.#due) {
+      if (isBusy) this.pollSoon(name);
+      else this.#pollInBudget(name);
+    }
+    this.#due.clear();
     const ticks = isBusy || this.catalog.names.size >= JOINED.fromTopics ? JOINED.ticks : 1;
     if (clock.nowMs % (ticks * TICK_MS) !== 0 || isPolling) return;
     const shares = isBusy ? 1 : ticks;

@@ -2,7 +2,7 @@
  * The turn of a pair that needs no loop. It reads the few new batches, and sends them with what the pair already knows, in one round trip.
  * If anything is unusual, it gives up, and a loop goes on from the records.
  */
-import type { SourcePosition } from '../../../modules/entry/index.js';
+import { isSameEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import {
   COPY_BYTES,
@@ -19,7 +19,6 @@ import {
   sourcesOf,
   View,
   withCopies,
-  withoutLife,
   withSent,
   withView,
 } from '../../send-queue/internal.js';
@@ -55,6 +54,8 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
   readonly hasBacklog = false;
   heldBytes = 0;
   readonly #destination: LinkDestination<Data>;
+  /** By producer key, the last copy that the peer had, if the request has not named it. */
+  readonly #shownCopies = new Map<string, SourcePosition>();
   /** It is `waiting` for a slot of the store. */
   #step: { readonly type: 'waiting' | 'reading' | 'sending'; readonly sinceMs: number } = {
     type: 'waiting',
@@ -69,7 +70,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
       creation: () => pair.creation,
       onDescribed: (described) => context.hooks.onDescribed(topic.id, topic.layout, sender.name, described),
       onRefused: (refusal) => pair.takeRefusal(refusal),
-      onDuplicate: (producer, lastCopy) => this.#takeStray(producer, lastCopy),
+      onDuplicate: (producer, lastCopy) => this.#shownCopies.set(producer, lastCopy),
       onEarlierLife: (copy) => context.clock.start(() => checkEarlierLife(context, place, pair.records, copy)),
     });
   }
@@ -204,33 +205,34 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     const { pair } = this;
     const record = pair.recordOf(segment.segmentId);
     assert(record !== undefined, 'a direct send has a record for each segment');
-    const { context, loopParts, checker } = pair.sender;
-    const { own } = sighting;
-    const last = own.at(-1);
-    if (last !== undefined) {
-      pair.topic.takeBatch(record.segment.segmentId, last.position);
-      const request = requestFor(record, own, context.settings.maxRequestBytes);
-      if (request === undefined) return false;
-      const [{ answers = [] } = {}] = await this.#destination.store(request);
-      if (this.#isOver) return false;
-      const stored = own.filter((_, i) => answers[i] === 'stored');
-      loopParts.counts.verbatim.copies += stored.length;
-      loopParts.counts.verbatim.bytes += sizesOf(stored).bytes;
-      checker.takeRecent(pair);
-      if (!own.every((_, i) => answers[i] === 'stored' || answers[i] === 'duplicate')) return false;
-    }
-    // The loop must look for the batch of that copy, before a wait can rely on the new cursor.
-    if (pair.recordOf(record.segment.segmentId)?.stray !== undefined) return false;
+    if (!(await this.#store(record, sighting.own))) return false;
     const time = this.#time;
-    pair.change((one) =>
-      one.producer === record.producer ? withCopies(withSent(one, own, time), sighting, time) : one,
-    );
+    pair.change(record, (one) => withCopies(withSent(one, sighting.own, time), sighting, time));
     return true;
   }
 
-  #takeStray(key: string, stray: SourcePosition): void {
-    if (!this.#isOver)
-      this.pair.change((record) => (record.producer === withoutLife(key) ? { ...record, stray } : record));
+  async #store(record: SegmentRecord, batches: readonly ReadBatch<Data>[]): Promise<boolean> {
+    const { pair } = this;
+    const { context, loopParts, checker } = pair.sender;
+    const last = batches.at(-1);
+    if (last === undefined) return true;
+    pair.topic.takeBatch(record.segment.segmentId, last.position);
+    const request = requestFor(record, batches, context.settings.maxRequestBytes);
+    if (request === undefined) return false;
+    const [response] = await this.#destination.store(request);
+    if (this.#isOver) return false;
+    const answers = response?.answers ?? [];
+    const stored = batches.filter((_, i) => answers[i] === 'stored');
+    loopParts.counts.verbatim.copies += stored.length;
+    loopParts.counts.verbatim.bytes += sizesOf(stored).bytes;
+    checker.takeRecent(pair);
+    const shown = this.#shownCopies.get(request.producer);
+    this.#shownCopies.delete(request.producer);
+    if (shown !== undefined && !batches.some(({ position }) => isSameEntry(position, shown))) {
+      pair.change(record, (one) => ({ ...one, stray: shown }));
+      return false;
+    }
+    return batches.every((_, i) => answers[i] === 'stored' || answers[i] === 'duplicate');
   }
 
   /** Rejects if the turn has ended before the store has had a slot. */

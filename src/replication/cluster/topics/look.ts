@@ -2,6 +2,7 @@
 import { formatSourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import {
+  hasLostCopies,
   isPlain,
   isSuspect,
   needsAnchor,
@@ -41,10 +42,10 @@ export async function lookAt<Data, Message extends MessageHashes>(
   const lagMs = context.settings.maxReplicaLagMs;
   const seen = new Map<string, Sighting<Data>>();
 
-  async function sightingFor(record: SegmentRecord): Promise<Sighting<Data>> {
+  async function sightingFor(record: SegmentRecord, isDoubtful = expectsChange): Promise<Sighting<Data>> {
     const segment = { reads, segmentId: record.segment.segmentId };
     const after = readUpTo(record);
-    const isAnchored = isPlain(record) && (expectsChange || needsAnchor(record, { nowMs, lagMs }));
+    const isAnchored = isPlain(record) && (isDoubtful || needsAnchor(record, { nowMs, lagMs }));
     const key = `${segment.segmentId} ${after && formatSourcePosition(after)} ${isAnchored}`;
     const known = seen.get(key) ?? (isAnchored ? undefined : await glance(segment, after));
     const sighting = known ?? (await scan(segment, after, 0, context));
@@ -57,8 +58,12 @@ export async function lookAt<Data, Message extends MessageHashes>(
     const records: SegmentRecord[] = [];
     const segmentIds: number[] = [];
     let hasEnded = true;
-    for (const record of before) {
-      const sighting = record.state === 'copying' ? await sightingFor(record) : undefined;
+    for (let record of before) {
+      let sighting = record.state === 'copying' ? await sightingFor(record) : undefined;
+      if (sighting !== undefined && hasLostCopies(record, sighting)) {
+        record = { ...record, copies: undefined };
+        sighting = await sightingFor(record, true);
+      }
       if (sighting !== undefined && isSuspect(record, sighting)) return UNUSUAL;
       if (sighting?.own.length) segmentIds.push(record.segment.segmentId);
       else if (sighting?.copies !== undefined && !isPlain(record)) return UNUSUAL;

@@ -220,7 +220,8 @@ export class Pair<Data, Message extends MessageHashes> {
   /** Takes a check of this epoch that has found all copies. `startMs` is a time of the ticks. */
   takeCheck(startMs: number): void {
     const lagMs = this.sender.context.settings.maxReplicaLagMs;
-    if (this.#dueTimes.check <= startMs) this.change((record) => withCheck(record, { nowMs: startMs, lagMs }));
+    const checked = (record: SegmentRecord) => withCheck(record, { nowMs: startMs, lagMs });
+    if (this.#dueTimes.check <= startMs) this.#takeRecords(this.records.map(checked));
     else this.#setAlarm();
   }
 
@@ -358,10 +359,9 @@ export class Pair<Data, Message extends MessageHashes> {
     }
   }
 
-  /** Changes the records while no loop has them. */
-  change(changed: (record: SegmentRecord) => SegmentRecord): void {
-    assert(this.open === undefined, 'only its loop changes the records of a pair that has one');
-    this.#takeRecords(this.records.map(changed));
+  /** Changes the present record of that segment. */
+  change({ producer }: SegmentRecord, changed: (record: SegmentRecord) => SegmentRecord): void {
+    this.#takeRecords(this.records.map((record) => (record.producer === producer ? changed(record) : record)));
   }
 
   close(): void {
@@ -397,6 +397,7 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   #takeRecords(records: readonly SegmentRecord[]): void {
+    assert(this.open === undefined, 'only its loop changes the records of a pair that has one');
     this.records = records;
     this.#setAlarm();
     this.update();

@@ -62,6 +62,6 @@ export async function saveReleases<Data, Message extends MessageHashes>(
   for (const save of due.filter(isCurrent)) {
     const { pair, record } = save;
     if (!written.includes(save)) pair.interrupt();
-    else pair.change((one) => (one.producer === record.producer ? withSaved(one, record.progress, lagMs) : one));
+    else pair.change(record, (one) => withSaved(one, record.progress, lagMs));
   }
 }

@@ -102,6 +102,12 @@ export function isSuspect<Data>(record: SegmentRecord, { deletedUpTo, anchor }: 
   return isAfter(readUpTo(record), explained) || isAfter(lastCopyOf(progress), deletedUpTo);
 }
 
+/** True if a failover, or a limit of size, has removed copies that were not released. Reading again from the cursor is all that this needs. */
+export function hasLostCopies<Data>(record: SegmentRecord, sighting: Sighting<Data>): boolean {
+  const { copies, deletableUpTo, progress } = record;
+  return copies !== undefined && !isAfter(deletableUpTo, progress.cursor) && isSuspect(record, sighting);
+}
+
 /** Returns undefined unless all batches can go verbatim. The offer names the last copy, so a destination that lacks it answers `gap`. */
 export function requestFor<Data>(
   { producer, segment, progress, cover }: SegmentRecord,
