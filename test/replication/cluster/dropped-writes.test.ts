@@ -45,17 +45,11 @@ function receiveCopy({ west, pass }: ForkStage): Promise<void> {
   return pass(2_500);
 }
 
-/** A pause interrupts a send, and the cursor of the next loop passes the copy. */
+/** A call of `wake` for an unknown segment opens a loop, whose cursor passes the copy. */
 async function passCopyInLoop(stage: ForkStage): Promise<void> {
-  const { east, settle, pass } = stage;
   await receiveCopy(stage);
-  east.store.before = (call) => call === 'read' && stage.time.wait(100);
-  east.replication.wake('t');
-  await pass(50);
-  await settle(east.replication.pause('west'));
-  east.store.before = undefined;
-  await settle(east.replication.resume('west'));
-  await pass(1_500);
+  stage.east.replication.wake('t', 1);
+  await stage.pass(500);
 }
 
 const blockedOf = ({ east }: ForkStage) => east.peerStatus('west')?.blocked ?? [];

@@ -358,10 +358,14 @@ describe('the health of a cluster whose polls take over a minute', () => {
     }
     expect([...healths]).toEqual(['unknown']);
     expect(replication.status().problems).toEqual([
-      expect.stringMatching(/can be up to (9\d|10\d) s behind, because the last look at the topic "topic \d+" is that old/),
+      expect.stringMatching(
+        /can be up to (9\d|10\d) s behind, because the last look at the topic "topic \d+" is that old/,
+      ),
     ]);
     const listed = replication.laggingTopics({ limit: 3 });
-    expect(listed.map(({ reason }) => reason)).toEqual(Array(3).fill(expect.stringMatching(/last look was (9\d|10\d) s ago/)));
+    expect(listed.map(({ reason }) => reason)).toEqual(
+      Array(3).fill(expect.stringMatching(/last look was (9\d|10\d) s ago/)),
+    );
     expect(listed[0]?.lagMs).toBe(east.peerStatus('west')?.lagMs);
   }, 60_000);
 });

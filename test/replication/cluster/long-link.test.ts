@@ -123,7 +123,9 @@ it.each([
 });
 
 it('a lost response causes one retry, and the next copy follows without a pause for a second sender', async () => {
-  const { east, west, route, pass } = withBacklog(['0']);
+  // A large batch opens a loop.
+  const first = '0'.padEnd(MB / 2);
+  const { east, west, route, pass } = withBacklog([first]);
   let isLost = false;
   async function send(request: ClusterRequest<string>) {
     const response = await route.send(request);
@@ -137,8 +139,8 @@ it('a lost response causes one retry, and the next copy follows without a pause 
   await pass(1_000);
   east.produce('orders', '2');
   await pass(1_200);
-  expect(west.store.data('orders')).toEqual(['0', '1', '2']);
-  expect(route.batchBytes).toBe(4);
+  expect(west.store.data('orders')).toEqual([first, '1', '2']);
+  expect(route.batchBytes).toBe(first.length + 3);
 });
 
 describe('100 writes a second', () => {

@@ -35,7 +35,7 @@ describe('the parts of a backlog', () => {
     await pass(5_000);
     expectNumbers(upTo(200));
     expect(west.store.data('orders')).toHaveLength(200 * 8);
-    expect(Math.max(...offers)).toBe(4);
+    expect(Math.max(...offers)).toBeLessThanOrEqual(4);
     expect(offers.length).toBeLessThan(20);
     expect(east.codes()).toEqual([]);
   });

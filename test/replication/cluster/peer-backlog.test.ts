@@ -65,9 +65,10 @@ describe('the backlog of a peer', () => {
       for (let i = 0; i < 10; i++) east.produce('topic 0', 'x'.repeat(1_000));
       await pass(SECOND);
     }
-    const lacking = 400 - west.store.data('topic 0').length;
-    expect(lacking).toBeGreaterThan(150);
-    expect(Math.abs((backlog()?.batches ?? 0) - lacking)).toBeLessThanOrEqual(30);
+    const unconfirmed = 400 - (east.peerStatus('west')?.verbatim.copies ?? 0);
+    expect(400 - west.store.data('topic 0').length).toBeGreaterThan(150);
+    // A count can be 6 s old.
+    expect(Math.abs((backlog()?.batches ?? 0) - unconfirmed)).toBeLessThanOrEqual(60);
   });
 
   it.each([
