@@ -34,12 +34,16 @@ export function copyIfList<Data>(data: Data): Data {
 
 /** Returns a frozen copy, because the host gets this object back in offers and as the cursor. */
 export function ownPosition(position: SourcePosition): SourcePosition {
+  checkBatchPosition(position);
+  return Object.freeze(copyPosition(position));
+}
+
+export function checkBatchPosition(position: SourcePosition): void {
   checkPosition(position);
   if (position.part !== undefined) {
     const rule = 'a batch or a cursor must have no part index';
     throw new IsthmusError('invalidPosition', `source position ${formatSourcePosition(position)}: ${rule}`);
   }
-  return Object.freeze(copyPosition(position));
 }
 
 export function checkParents(parents: readonly ParentQueue[]): void {

@@ -1,7 +1,7 @@
 /** The rule for the positions of a segment. */
 import { checkPosition, type SourcePosition } from '../../modules/entry/index.js';
 import { checkInteger } from '../../modules/errors.js';
-import { ownPosition } from './input.js';
+import { checkBatchPosition } from './input.js';
 
 /** The latest time of a `Date`. Multiplied by `ENTRIES_PER_MS`, it is still a valid entry id. */
 const LATEST_MS = 8_640_000_000_000_000;
@@ -26,7 +26,8 @@ const LONGEST_STEP = 97n;
 export function nextPosition(last: SourcePosition | undefined, nowMs: number): SourcePosition {
   const now = BigInt(checkInteger('nowMs', nowMs, 0, LATEST_MS));
   if (last === undefined) return { ledgerId: now, entryId: 0n };
-  const { ledgerId, entryId } = ownPosition(last);
+  checkBatchPosition(last);
+  const { ledgerId, entryId } = last;
   if (now > ledgerId) return { ledgerId: now, entryId: 0n };
 
   // Writes within one millisecond only count, because their clock can be the one that is ahead.

@@ -36,7 +36,8 @@ export interface Snapshot<Data> {
 }
 
 /** `commit` comes before the writes of a transaction take effect, and `committed` after that. */
-export type Call = keyof TopicWrites<unknown> | Exclude<keyof ClusterStore<unknown>, 'topic'> | 'commit' | 'committed';
+export type Call =
+  keyof TopicWrites<unknown> | Exclude<keyof ClusterStore<unknown>, 'topic' | 'topicsAtOnce'> | 'commit' | 'committed';
 type Optional =
   'lastPosition' | 'backlog' | 'createTopic' | 'saveLayout' | 'deleteSegment' | 'deleteTopic' | 'saveGeneration';
 

@@ -42,7 +42,7 @@ export async function describeTopic<Data>(
   checkObject('the request of the job', job.request);
   const underLock = () =>
     inTransaction(store, job.topic, (locked) => describeOrCreate(locked, job, options, countWork));
-  if (canBeMerged(job.topic)) return underLock();
+  if (canBeMerged(job.topic) || job.create?.isLikely === true) return underLock();
   const topic = store.topic(job.topic);
   const facts = await readFacts(topic);
   const refusal = refusalOf(facts, job.generation);
@@ -77,13 +77,15 @@ async function describeOrCreate<Data>(
     facts = await createInGeneration(topic, job.generation, layoutFor(job.create, options.now()));
   }
   if (canBeMerged(job.topic)) await claimName(topic, { name: job.topic, generation: job.generation });
-  const { answer, revived } = await describeExisting(topic, facts, job, options, countWork);
+  // A new topic has no windows.
+  const records = refusal === undefined ? topic : { get: async () => undefined };
+  const { answer, revived } = await describeExisting(records, facts, job, options, countWork);
   for (const [key, window] of revived) await topic.put(key, JSON.stringify(window));
   return { answer, isCreated: refusal !== undefined };
 }
 
 async function describeExisting<Data>(
-  topic: TopicReads<Data>,
+  topic: Pick<TopicReads<Data>, 'get'>,
   facts: TopicFacts,
   job: DescribeJob,
   { cluster }: ReceiverOptions,

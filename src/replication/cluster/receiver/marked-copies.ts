@@ -8,18 +8,27 @@ import type { TopicReads, TopicWrites } from '../store.js';
 const RECENT_BATCHES = { maxBatches: 100, maxBytes: 2 ** 20 };
 const RECENT_MS = 100;
 
+/** The stores that have returned a copy with its mark. */
+const MARKING = new WeakSet<object>();
+
 /** Runs `append`, and throws if its first copy comes back as a batch of a local producer. It never reads a whole segment to find that copy. */
 export async function checkMarked<Data>(
-  topic: TopicWrites<Data>,
+  { store, topic }: { readonly store: object; readonly topic: TopicWrites<Data> },
   segmentId: number,
   nowMs: number,
   append: () => Promise<unknown>,
 ): Promise<void> {
+  if (MARKING.has(store)) {
+    await append();
+    return;
+  }
   const end = await likelyEndOf(topic, segmentId, nowMs);
   const next = async () => (await readSegment(topic, segmentId, end, ONE_BATCH)).batches[0];
   const isEnd = (await next()) === undefined;
   await append();
-  if (isEnd && (await next())?.isCopy === false) {
+  const copy = isEnd ? await next() : undefined;
+  if (copy?.isCopy === true) MARKING.add(store);
+  if (copy?.isCopy === false) {
     const rule = 'must be true, or the clusters would send it back and forth for ever';
     throw new IsthmusError('invalidState', `read returns isCopy: false for a batch from append: ${rule}`);
   }

@@ -46,7 +46,7 @@ export async function removeOldLives<Data>(
 
 /** Makes a window from the trace, for a life that has no window although its sender has evidence of copies. */
 export async function windowFromTrace<Data>(
-  topic: TopicReads<Data>,
+  topic: Pick<TopicReads<Data>, 'get'>,
   segmentId: number,
   producer: string,
 ): Promise<DedupSnapshot | undefined> {

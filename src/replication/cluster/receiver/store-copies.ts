@@ -45,7 +45,7 @@ export async function storeCopies<Data>(
     for (const [segmentId, ofSegment] of batchesBySegment(newRunsOf(admission))) {
       const isFirstCopy = windows.get(windowKey(segmentId, producer)) === undefined;
       const append = () => topic.append(segmentId, ofSegment, origin);
-      await (isFirstCopy ? checkMarked(topic, segmentId, now(), append) : append());
+      await (isFirstCopy ? checkMarked({ store, topic }, segmentId, now(), append) : append());
       if (!isFirstCopy || lifeIn(producer) === undefined) continue;
       if (deletedUpTo !== undefined) await removeOldLives(topic, segmentId, producer, deletedUpTo);
       const position = textOf(lastCopyIn(admission.windows.get(segmentId), producer));

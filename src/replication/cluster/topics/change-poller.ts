@@ -95,6 +95,12 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     this.#due.add(name);
   }
 
+  /** Polls at once, and takes the calls from the budget. */
+  pollInBudget(name: string, urgency: Urgency): void {
+    this.#calls -= this.#callsFor(name);
+    this.pollNow(name, urgency);
+  }
+
   /** Polls outside the budget. */
   pollNow(name: string, urgency: Urgency): void {
     const { clock } = this.context;
@@ -112,7 +118,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     const isBusy = isStoreBusy();
     for (const name of this.#due) {
       if (isBusy) this.pollSoon(name);
-      else this.#pollInBudget(name);
+      else this.pollInBudget(name, 'background');
     }
     this.#due.clear();
     const ticks = isBusy || this.catalog.names.size >= JOINED.fromTopics ? JOINED.ticks : 1;
@@ -123,17 +129,12 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     const reserved = shares * CALLS_IN_TURN;
     for (const name of this.#outOfTurn) {
       this.#outOfTurn.delete(name);
-      this.#pollInBudget(name);
+      this.pollInBudget(name, 'background');
       if (this.#calls <= reserved) break;
     }
     const withList = Number(clock.nowMs % SAFETY_NET_MS === 0);
     for (const name of this.#turnsFor(this.list.isWorking ? withList : Math.max(reserved, this.#calls)))
-      this.#pollInBudget(name);
-  }
-
-  #pollInBudget(name: string): void {
-    this.#calls -= this.#callsFor(name);
-    this.pollNow(name, 'background');
+      this.pollInBudget(name, 'background');
   }
 
   get #isPolling(): boolean {
@@ -199,7 +200,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
   /** The calls of a poll that finds nothing. The pairs without a loop share their reads, and each loop reads by itself. */
   #callsFor(name: string): number {
     const topic = this.catalog.get(name);
-    if (topic === undefined) return 1;
+    if (topic === undefined) return 2;
     const segments = layoutOf({ ...topic.id, layout: topic.layout }).active.length;
     const loops = topic.pairs.filter((pair) => pair.open !== undefined).length;
     const sharedReads = loops > 0 && loops === topic.pairs.length ? 0 : segments;

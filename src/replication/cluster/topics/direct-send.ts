@@ -9,8 +9,8 @@ import {
   DIRECT_BYTES,
   isSuspect,
   type MemoryUser,
-  type ReleaseTime,
   type ReadBatch,
+  type ReleaseTime,
   readUpTo,
   requestFor,
   type SegmentRecord,
@@ -26,12 +26,13 @@ import { assert } from '../assert.js';
 import type { LinkDestination } from '../link/index.js';
 import { readFacts } from '../records.js';
 import type { TopicReads } from '../store.js';
+import type { Creation } from '../wire/index.js';
 import type { Span } from './lag.js';
 import { checkEarlierLife } from './lost-life.js';
 import type { Pair } from './pair.js';
-import { recordsToSend } from './pair-work.js';
+import { isUncompared, recordsToSend } from './pair-work.js';
 import { scan } from './scan.js';
-import { loadRecords } from './stored-progress.js';
+import { firstRecords, loadAllProgress } from './stored-progress.js';
 
 /** A topic that gets further writes during so many round trips in a row needs a loop, which has several requests in flight. */
 const MAX_ROUNDS = 3;
@@ -53,6 +54,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
   readonly openedAtMs: number;
   readonly hasBacklog = false;
   heldBytes = 0;
+  #creation: Creation | undefined;
   readonly #destination: LinkDestination<Data>;
   /** By producer key, the last copy that the peer had, if the request has not named it. */
   readonly #shownCopies = new Map<string, SourcePosition>();
@@ -67,7 +69,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     const { context } = sender;
     this.openedAtMs = context.clock.nowMs;
     this.#destination = sender.link.destination(topic.idInLife, {
-      creation: () => pair.creation,
+      creation: () => this.#creation,
       onDescribed: (described) => context.hooks.onDescribed(topic.id, topic.layout, sender.name, described),
       onRefused: (refusal) => pair.takeRefusal(refusal),
       onDuplicate: (producer, lastCopy) => this.#shownCopies.set(producer, lastCopy),
@@ -126,7 +128,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
       if (round === undefined || this.#isOver) return false;
       // If a failover has removed its starting point, the peer would get the excluded history.
       await pair.sender.confirmStart?.(pair.topic.id.name, round.hasProgress);
-      if (this.#isOver || (pair.records.length === 0 && !(await this.#compare([...round.sightings.keys()]))))
+      if (this.#isOver || (isUncompared(pair.records) && !(await this.#compare([...round.sightings.keys()]))))
         return false;
       if (!(await this.#send(round))) return false;
       if (pair.lag === undefined) return true;
@@ -138,12 +140,12 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
   async #look(reads: TopicReads<Data>): Promise<Round<Data> | undefined> {
     const { pair } = this;
     const { context } = pair.sender;
-    const loaded =
-      pair.records.length === 0
-        ? await loadRecords(reads, pair.progressOwner, pair.topic, context.settings)
-        : undefined;
-    const all = loaded?.records ?? pair.records;
-    const records = recordsToSend(all, pair.lag?.segmentIds);
+    const { topic, progressOwner } = pair;
+    const { layout, life } = topic;
+    const stored = isUncompared(pair.records) ? await loadAllProgress(reads, progressOwner, layout) : undefined;
+    const all =
+      stored === undefined ? pair.records : firstRecords(progressOwner, { layout, life }, context.settings, stored);
+    const records = recordsToSend(all, stored === undefined ? pair.lag?.segmentIds : undefined);
     if (records === undefined || this.#isOver) return undefined;
     const startMs = context.clock.elapsedMs;
     const span = pair.lag?.closeForReads();
@@ -158,7 +160,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     const facts = await readFacts(reads);
     if (!this.#isOver) pair.topic.takeFacts(facts);
     return pair.topic.hasLayoutOf(all)
-      ? { startMs, span, sightings, hasProgress: loaded?.hasProgress ?? true }
+      ? { startMs, span, sightings, hasProgress: (stored?.size ?? all.length) === all.length }
       : undefined;
   }
 
@@ -169,6 +171,8 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     const sources = loaded.flatMap(({ producer, segment: { range }, progress }) =>
       sourcesOf({ producer, range }, progress),
     );
+    const isLikely = loaded.every(({ progress }) => progress.cursor === undefined) || undefined;
+    this.#creation = pair.creation && { ...pair.creation, isLikely };
     const view = new View(await this.#destination.describe({ cluster: sender.name, sources }));
     const records = loaded.flatMap((record) => withView(record, view, this.#time) ?? []);
     if (this.#isOver || !topic.hasLayoutOf(records) || sender.owedAfter !== undefined) return false;

@@ -21,10 +21,10 @@ export const PARKED = { type: 'parked' } as const;
 
 type Type = PairState<unknown, MessageHashes>['type'];
 
-/** A state follows itself when its urgency rises. */
+/** A pair begins as `queued`. A state follows itself when its urgency rises. */
 const NEXT: Readonly<Record<Type, readonly Type[]>> = {
   parked: ['queued', 'closed'],
-  queued: ['queued', 'sending', 'looping', 'closed'],
+  queued: ['queued', 'parked', 'sending', 'looping', 'closed'],
   sending: ['sending', 'parked', 'looping', 'queued', 'closed'],
   looping: ['looping', 'parked', 'queued', 'closed'],
   closed: [],

@@ -12,6 +12,11 @@ export function isFirstLayout({ segments }: Layout): boolean {
   return isFirst && segments.size <= MAX_SEGMENTS;
 }
 
+/** True if the next turn must load the progress, and compare it with the peer. */
+export function isUncompared([first]: readonly SegmentRecord[]): boolean {
+  return first === undefined || first.isAssumed === true;
+}
+
 /** The segments to read for the announced writes, or undefined if those need a loop. Without ids, each segment can have a write. */
 export function recordsToSend(
   records: readonly SegmentRecord[],

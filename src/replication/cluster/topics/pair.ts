@@ -16,7 +16,7 @@ import { OpenLoop } from './open-loop.js';
 import { checkedStep, PARKED, type PairState, reliesOnRecords } from './pair-state.js';
 import { dueTimesOf, isFirstLayout, recordsToSend } from './pair-work.js';
 import type { PeerSide, TopicSide } from './sides.js';
-import type { ProgressOwner } from './stored-progress.js';
+import { firstRecords, type ProgressOwner } from './stored-progress.js';
 
 const NO_RECORDS: readonly SegmentRecord[] = [];
 const RETRY_AFTER_CRASH_MS = 5_000;
@@ -29,7 +29,10 @@ interface Keepers<Member> {
     takeEnd(pair: Member): void;
     isPlaceWanted(pair: Member): boolean;
   };
-  readonly checker: Record<'takeRecent' | 'takeIntact' | 'takeRestore' | 'checkSoon', (pair: Member) => void>;
+  readonly checker: Record<
+    'takeRecent' | 'takeIntact' | 'takeRestore' | 'checkSoon' | 'takeNamed',
+    (pair: Member) => void
+  >;
   readonly tally: { take(pair: Member): void; takePins(pair: Member): void };
   remove(pair: Member): void;
 }
@@ -178,7 +181,15 @@ export class Pair<Data, Message extends MessageHashes> {
     return isAfter(position, this.recordOf(segmentId)?.progress.cursor);
   }
 
-  start(): void {
+  /** A topic that the receiver has just created has only copies. So it needs no turn until a look finds a write. */
+  start(isReceived: boolean): void {
+    const { topic, sender } = this;
+    if (isReceived && isFirstLayout(layoutOf({ ...topic.id, layout: topic.layout }))) {
+      this.records = firstRecords(this.progressOwner, topic, sender.context.settings);
+      this.#hasStarted = true;
+      sender.checker.takeNamed(this);
+      return this.park();
+    }
     this.takeWrite(undefined, this.isOld ? this.sender.waitsSinceMs : undefined);
     this.#ask(this.isOld ? 'background' : 'urgent', false);
     this.takeLayout();

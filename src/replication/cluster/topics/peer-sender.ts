@@ -163,13 +163,13 @@ export class PeerSender<Data, Message extends MessageHashes> {
   }
 
   /** A topic without an arrival was known before this sender. */
-  add(topic: Topic<Data, Message>, arrival?: Arrival): void {
+  add(topic: Topic<Data, Message>, arrival?: Arrival, isReceived = false): void {
     const isOld = arrival?.isOld ?? true;
     const seenAtMs = arrival?.isOld === false ? arrival.seenAtMs(this.name) : (this.peer.seenAtMs ?? this.waitsSinceMs);
     const pair = new Pair(topic, this, isOld, seenAtMs);
     topic.pairs = topic.pairs.concat(pair);
     this.pairs.add(pair);
-    pair.start();
+    pair.start(isReceived && !isOld);
   }
 
   remove(pair: Pair<Data, Message>): void {

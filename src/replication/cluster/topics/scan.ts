@@ -17,7 +17,7 @@ import { ONE_BATCH, readSegment } from '../records.js';
 import type { ReadLimit, TopicReads } from '../store.js';
 
 /** A scan holds a slot of the store, so a long row of copies takes several scans. */
-const MAX_READS = 16;
+const MAX_READS = 32;
 /** Under a steady flow of batches, no read finds the end. After so many reads, the last position stands for it. */
 const READS_WITHOUT_END = 4;
 

@@ -62,22 +62,32 @@ export async function loadProgress<Data>(
   return progress === NO_PROGRESS ? undefined : progress;
 }
 
-/** The records for the first turn of a pair, in the order of their segment ids. */
-export async function loadRecords<Data>(
-  topic: TopicReads<Data>,
-  owner: ProgressOwner,
+/** The first records of a pair, in the order of their segment ids. `stored` has the progress by segment id, as far as there is any. */
+export function firstRecords(
+  { cluster, facts }: ProgressOwner,
   { layout, life }: Pick<TopicFacts, 'layout' | 'life'>,
   { maxReplicaLagMs }: Limits,
-): Promise<{ readonly records: SegmentRecord[]; readonly hasProgress: boolean }> {
-  const records: SegmentRecord[] = [];
-  let hasProgress = true;
+  stored?: ReadonlyMap<number, Progress>,
+): SegmentRecord[] {
+  const segments = [...layoutOf({ ...facts, layout }).segments.values()].sort((a, b) => a.segmentId - b.segmentId);
+  return segments.map((segment) => {
+    const progress = stored?.get(segment.segmentId) ?? noProgressIn(life);
+    const known = { segment, producer: producerKey(cluster, segment), storeLife: life, progress };
+    return { ...firstRecord(known, maxReplicaLagMs), ...(stored === undefined && { isAssumed: true }) };
+  });
+}
+
+export async function loadAllProgress<Data>(
+  topic: TopicReads<Data>,
+  owner: ProgressOwner,
+  layout: TopicFacts['layout'],
+): Promise<Map<number, Progress>> {
+  const stored = new Map<number, Progress>();
   for (const segment of layoutOf({ ...owner.facts, layout }).segments.values()) {
-    const stored = await loadProgress(topic, owner, segment);
-    hasProgress &&= stored !== undefined;
-    const known = { segment, producer: producerKey(owner.cluster, segment), storeLife: life };
-    records.push(firstRecord({ ...known, progress: stored ?? noProgressIn(life) }, maxReplicaLagMs));
+    const progress = await loadProgress(topic, owner, segment);
+    if (progress !== undefined) stored.set(segment.segmentId, progress);
   }
-  return { records: records.sort((a, b) => a.segment.segmentId - b.segment.segmentId), hasProgress };
+  return stored;
 }
 
 export async function hasProgress<Data>(

@@ -4,11 +4,13 @@ import { parseShape, type Shape, shapeOf } from '../../../modules/join-lattice/i
 import { checkStorable, createLayout, hasShape, type Layout, type Segment } from '../../../modules/layout/index.js';
 import { FULL_RANGE, parseBoundaries } from '../../../modules/ring/index.js';
 
-/** A topic without a layout has neither field. */
+/** A topic without a layout has no shape and no base. */
 export interface Creation {
   readonly shape?: Shape;
   /** The boundaries that no merge removes. */
   readonly base?: readonly number[];
+  /** True if the sender has never sent in this topic, so that the receiver probably lacks it. */
+  readonly isLikely?: true | undefined;
 }
 
 /** Fixed partitions cannot take copies. One segment with one bucket takes the batches of all partitions verbatim. */
