@@ -2,15 +2,14 @@
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { StartPair } from './pair.js';
+import type { HostKind } from './rows.js';
 import type { Call, Commands, HostSettings, Notice } from './servers/control.js';
 import type { Stage } from './stage.js';
 
-type Program = 'lean-server' | 'tutorial-server';
-
-export function hostPair(program: Program, nodeFlags: readonly string[], isBare = false): StartPair {
+export function hostPair(kind: HostKind, nodeFlags: readonly string[]): StartPair {
   return async (stage) => {
-    const east = new Server(stage, program, nodeFlags, { cluster: 'east', folder: stage.folder, isBare });
-    const west = new Server(stage, program, nodeFlags, { cluster: 'west', folder: stage.folder, isBare });
+    const east = new Server(stage, nodeFlags, { cluster: 'east', folder: stage.folder, kind });
+    const west = new Server(stage, nodeFlags, { cluster: 'west', folder: stage.folder, kind });
     const [eastPort, westPort] = await Promise.all([east.call('listen'), west.call('listen')]);
     await Promise.all([
       east.call('start', await stage.linkTo(westPort)),
@@ -39,7 +38,8 @@ class Server {
   readonly #ended: Promise<never>;
   #lastId = 0;
 
-  constructor(stage: Stage, program: Program, nodeFlags: readonly string[], settings: HostSettings) {
+  constructor(stage: Stage, nodeFlags: readonly string[], settings: HostSettings) {
+    const program = settings.kind === 'tutorial' ? 'tutorial-server' : 'file-server';
     const file = fileURLToPath(new URL(`../../dist/bench/race/${program}.js`, import.meta.url));
     const child = fork(file, [JSON.stringify(settings)], { execArgv: [...nodeFlags], serialization: 'advanced' });
     stage.addServer(child);

@@ -1,9 +1,9 @@
-/** A stream with file storage for each topic, and its mirror on a leaf node. JetStream does not flush its writes by default. */
-import { AckPolicy, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+/** Streams with file storage, and their mirrors on a leaf node. JetStream does not flush its writes by default. */
+import { AckPolicy, type JetStreamManager, jetstreamManager, PersistMode } from '@nats-io/jetstream';
 import { connect, createInbox, type NatsConnection } from '@nats-io/transport-node';
 import { LOOPBACK } from './loopback.js';
 import { startNats } from './nats-server.js';
-import type { Pair } from './pair.js';
+import type { Pair, StartPair } from './pair.js';
 import { type Heat, topicsOf } from './rows.js';
 import type { Stage } from './stage.js';
 import { TopicCheck, unitBytesOf, writesOf } from './units.js';
@@ -17,9 +17,20 @@ interface Client {
   readonly manager: JetStreamManager;
 }
 
-export async function startJetStream(stage: Stage): Promise<Pair> {
-  const eastPorts = await startNats(stage, 'east');
-  const westPorts = await startNats(stage, 'west', await stage.linkTo(eastPorts.leafNodes));
+/**
+ * The tuned mirror buffers its writes, because it can fetch them again after a crash. The tuned source has one stream for all topics of a
+ * load, with a subject for each topic. The topics then keep their order, but share their retention.
+ */
+export function jetStreamPair(program: string, setting: 'default' | 'tuned'): StartPair {
+  return (stage) => startJetStream(stage, program, setting === 'tuned');
+}
+
+async function startJetStream(stage: Stage, program: string, isTuned: boolean): Promise<Pair> {
+  const topicsByStream = (heat: Heat) =>
+    Map.groupBy(topicsOf(heat), (topic) => (isTuned && heat.topics > 1 ? heat.name : topic));
+  const tuning = isTuned ? { persist_mode: PersistMode.Async } : {};
+  const eastPorts = await startNats(stage, program, 'east');
+  const westPorts = await startNats(stage, program, 'west', await stage.linkTo(eastPorts.leafNodes));
   const east = await clientOf(stage, eastPorts.clients);
   const west = await clientOf(stage, westPorts.clients);
   await until('the leaf node is connected', () =>
@@ -29,16 +40,17 @@ export async function startJetStream(stage: Stage): Promise<Pair> {
   let sourceBytes = 0;
   return {
     async fill(heat) {
-      await Promise.all(topicsOf(heat).map((topic) => fillStream(east, topic, heat)));
+      await Promise.all(Array.from(topicsByStream(heat), ([name, topics]) => fillStream(east, name, topics, heat)));
       sourceBytes = await storedBytes(east);
     },
     async copy(heat) {
       const external = { api: '$JS.east.API' };
-      await Promise.all(topicsOf(heat).map((name) => west.manager.streams.add({ name, mirror: { name, external } })));
+      const addMirror = (name: string) => west.manager.streams.add({ name, mirror: { name, external }, ...tuning });
+      await Promise.all(topicsByStream(heat).keys().map(addMirror));
       await until('the mirrors have all units', async () => (await storedBytes(west)) >= sourceBytes);
     },
     async check(heat) {
-      for (const topic of topicsOf(heat)) await checkStream(west, topic, heat);
+      for (const [name, topics] of topicsByStream(heat)) await checkStream(west, name, topics, heat);
     },
     async produce(topic, unit) {
       await east.connection.request(topic, unit, { timeout: TIMEOUT_MS });
@@ -66,23 +78,25 @@ async function storedBytes({ manager }: Client): Promise<number> {
   return (await manager.getAccountInfo()).storage;
 }
 
-async function fillStream({ connection, manager }: Client, name: string, heat: Heat): Promise<void> {
-  await manager.streams.add({ name, subjects: [name] });
-  for (const units of writesOf(heat)) {
-    for (const unit of units.slice(0, -1)) connection.publish(name, unit);
-    // The acknowledgement of the last unit stands for all earlier units.
-    await connection.request(name, units.at(-1), { timeout: TIMEOUT_MS });
+async function fillStream({ connection, manager }: Client, name: string, topics: string[], heat: Heat): Promise<void> {
+  await manager.streams.add({ name, subjects: topics });
+  for (const topic of topics) {
+    for (const units of writesOf(heat)) {
+      for (const unit of units.slice(0, -1)) connection.publish(topic, unit);
+      // The acknowledgement of the last unit stands for all earlier units.
+      await connection.request(topic, units.at(-1), { timeout: TIMEOUT_MS });
+    }
   }
 }
 
-async function checkStream({ manager }: Client, name: string, heat: Heat): Promise<void> {
-  const check = new TopicCheck({ ...heat, destinationSegments: 1 });
+async function checkStream({ manager }: Client, name: string, topics: string[], heat: Heat): Promise<void> {
+  const checks = new Map(topics.map((topic) => [topic, new TopicCheck({ ...heat, destinationSegments: 1 })]));
   const consumer = await manager.jetstream().consumers.get(name);
   for await (const message of await consumer.consume({
     max_messages: Math.ceil(BYTES_IN_A_PULL / unitBytesOf(heat)),
   })) {
-    check.add(message.data);
+    checks.get(message.subject)?.add(message.data);
     if (message.info.pending === 0) break;
   }
-  check.end();
+  for (const check of checks.values()) check.end();
 }

@@ -15,7 +15,7 @@ export function readOptions(): Options {
   const { values } = parseArgs({
     options: {
       rows: { type: 'string', default: '' },
-      contenders: { type: 'string', default: '' },
+      contenders: { type: 'string', default: 'nats|plain|bare|lean' },
       rounds: { type: 'string', default: '3' },
       scale: { type: 'string', default: '1' },
       'warm-up': { type: 'string', default: '1' },

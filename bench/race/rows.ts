@@ -1,7 +1,8 @@
 /** The loads of the race. A unit is what a contender stores as one piece: a batch in our hosts, and a message in JetStream. */
 
-export const CONTENDERS = ['JetStream', 'lean', 'bare', 'tutorial'] as const;
-export type Contender = (typeof CONTENDERS)[number];
+export const NATS_CONTENDERS = ['nats-default', 'nats-tuned'] as const;
+export type Contender = (typeof NATS_CONTENDERS)[number] | HostKind;
+export type HostKind = 'plain' | 'bare' | 'lean' | 'tutorial';
 
 export interface Load {
   readonly topics: number;
@@ -30,11 +31,12 @@ const BATCH_100_KB: Load = { ...BATCH_10_KB, units: 1_500, messageBytes: 1_000 }
 /** Small units call each function often, so that the compiler of Node optimises it. */
 export const SMALL_UNITS: Load = { ...SINGLE_100_B, units: 20_000 };
 
-const NEAR = { roundTripMs: 0, contenders: CONTENDERS };
-const FAR = { roundTripMs: 50, contenders: CONTENDERS };
+const IN_EACH_ROW: readonly Contender[] = [...NATS_CONTENDERS, 'plain', 'bare'];
+const NEAR = { roundTripMs: 0, contenders: [...IN_EACH_ROW, 'tutorial'] } as const;
+const FAR = { ...NEAR, roundTripMs: 50 };
 
 export const ROWS: readonly Row[] = [
-  { ...NEAR, title: '100 B, loopback', load: SINGLE_100_B },
+  { ...NEAR, title: '100 B, loopback', load: SINGLE_100_B, contenders: [...NEAR.contenders, 'lean'] },
   { ...NEAR, title: '1 kB, loopback', load: SINGLE_1_KB },
   { ...NEAR, title: '10 kB, loopback', load: BATCH_10_KB },
   { ...NEAR, title: '100 kB, loopback', load: BATCH_100_KB },
@@ -47,7 +49,7 @@ export const ROWS: readonly Row[] = [
     title: 're-batched to 4 segments',
     load: { ...BATCH_10_KB, units: 5_000, destinationSegments: 4 },
     // A mirror cannot re-batch, so it copies the same units as they are. The layouts of the tutorial would converge within the row.
-    contenders: ['JetStream', 'lean', 'bare'],
+    contenders: IN_EACH_ROW,
   },
 ];
 

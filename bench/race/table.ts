@@ -1,17 +1,36 @@
-/** Formats the medians of the rounds, and their ratios to JetStream. */
+/** Formats the medians of the rounds, and their ratios to NATS and to the bare host. */
 import { median } from '../harness.js';
-import type { Contender, Row } from './rows.js';
+import { type Contender, NATS_CONTENDERS, type Row } from './rows.js';
 import type { Result } from './trial.js';
 
-const WIDTHS = [26, 8, 11, 9, 7, 9, 7];
+const WIDTHS = [26, 8, 14, 9, 9, 9, 9, 9, 9];
 
-export const HEADING = lineOf(['load', 'units', 'contender', 'ms', 'ratio', 'CPU ms', 'ratio']);
+export const LEGEND = [
+  'The figures are medians. At a steady rate, ms is the median delay.',
+  'Each ratio to NATS is to the setting with the lower figure.',
+].join('\n');
+export const HEADING = lineOf([
+  'load',
+  'units',
+  'contender',
+  'ms',
+  'to NATS',
+  'to bare',
+  'CPU ms',
+  'to NATS',
+  'to bare',
+]);
 
 export function linesOf({ title, load }: Row, rounds: ReadonlyMap<Contender, readonly Result[]>): string[] {
-  const medianOf = (name: Contender, figure: keyof Result) => median(rounds.get(name)?.map((one) => one[figure]) ?? []);
+  /** Infinite if none of these contenders has run. */
+  function lowestMedian(names: readonly Contender[], figure: keyof Result): number {
+    const results = names.map((name) => rounds.get(name)).filter((ofContender) => ofContender !== undefined);
+    return Math.min(...results.map((ofContender) => median(ofContender.map((result) => result[figure]))));
+  }
   function cellsOf(name: Contender, figure: keyof Result): string[] {
-    const ratio = medianOf(name, figure) / medianOf('JetStream', figure);
-    return [medianOf(name, figure).toFixed(1), Number.isNaN(ratio) ? '' : ratio.toFixed(2)];
+    const own = lowestMedian([name], figure);
+    const others = [lowestMedian(NATS_CONTENDERS, figure), lowestMedian(['bare'], figure)];
+    return [own.toFixed(1), ...others.map((other) => (Number.isFinite(other) ? (own / other).toFixed(2) : ''))];
   }
   const units = String(load.topics * load.units);
   return [...rounds.keys()].map((name) =>

@@ -1,7 +1,7 @@
 /** Copies topics with one segment, without isthmus. It has no dedup window, no retry and no stored progress. */
 import type { ClusterStore, Receive, SourcePosition } from 'isthmus/replication';
 import type { Batch } from './batch.js';
-import { format, type Message } from './lean-format.js';
+import { format, type Message } from './format.js';
 
 const READ_LIMIT = { maxBatches: 4_096, maxBytes: 2 ** 20 };
 const REQUESTS_IN_FLIGHT = 16;

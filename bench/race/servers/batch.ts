@@ -1,4 +1,4 @@
-/** isthmus does not look into a batch. So a read only names the place of each batch, and the transport loads it into its frame. */
+/** isthmus does not look into a batch. So a read of the lean host only names the place of each batch, and the transport loads it into its frame. */
 import { readSync } from 'node:fs';
 
 /** The bytes of a stored batch. */

@@ -1,12 +1,12 @@
 /** The side of a host that takes the commands of the race. */
-import { type Heat, topicsOf } from '../rows.js';
+import { type Heat, type HostKind, topicsOf } from '../rows.js';
 import { TopicCheck, writesOf } from '../units.js';
 import { until } from '../until.js';
 
 export interface HostSettings {
   readonly cluster: 'east' | 'west';
   readonly folder: string;
-  readonly isBare: boolean;
+  readonly kind: HostKind;
 }
 
 export interface RaceHost {

@@ -1,4 +1,4 @@
-/** The batches of a frame are views of one buffer, so the lean host writes them to its file without a copy. */
+/** The batches of a frame are views of one buffer, so a host writes them to its file without a copy. */
 
 /** Returns the same bytes in as few views as possible. */
 export function joinNeighbours(views: readonly Uint8Array[]): Uint8Array[] {

@@ -7,9 +7,10 @@ import {
   type StoredBatch,
   type TopicFacts,
 } from 'isthmus/replication';
-import type { Extent } from './batch.js';
+import type { Batch } from './batch.js';
+import type { BatchAccess, StoredRun } from './batch-access.js';
 import { joinNeighbours } from './pieces.js';
-import { positionAt, type Run, slicesAfter, startOf } from './runs.js';
+import { type Run, slicesAfter, startOf } from './runs.js';
 
 /** The writes of one transaction. */
 export interface Changes {
@@ -24,11 +25,6 @@ export interface Append extends Run {
   readonly batches: readonly Uint8Array[];
 }
 
-interface StoredRun extends Run {
-  /** Where its first batch starts in the file. */
-  readonly offset: number;
-}
-
 export class TopicFile {
   facts: TopicFacts | undefined;
   /** The bytes of all batches. */
@@ -36,9 +32,11 @@ export class TopicFile {
   readonly records = new Map<string, string>();
   readonly segments = new Map<number, StoredRun[]>();
   readonly #descriptor: number;
+  readonly #access: BatchAccess;
   #size = 0;
 
-  constructor(path: string) {
+  constructor(path: string, access: BatchAccess) {
+    this.#access = access;
     this.#descriptor = openSync(path, 'a+');
   }
 
@@ -50,10 +48,11 @@ export class TopicFile {
     const pieces: NodeJS.ArrayBufferView[] = [head];
     let offset = this.#size + head.length;
     for (const { segmentId, batches, ...run } of appends) {
-      pieces.push(run.positions, run.starts, ...joinNeighbours(batches));
-      offset += run.positions.byteLength + run.starts.byteLength;
+      const checksums = this.#access.checksumsOf(batches);
+      pieces.push(run.positions, run.starts, checksums, ...joinNeighbours(batches));
+      offset += run.positions.byteLength + run.starts.byteLength + checksums.byteLength;
       if (!this.segments.has(segmentId)) this.segments.set(segmentId, []);
-      this.segments.get(segmentId)?.push({ ...run, offset });
+      this.segments.get(segmentId)?.push({ ...run, offset, checksums });
       offset += startOf(run, run.count);
       this.batchBytes += startOf(run, run.count);
     }
@@ -68,17 +67,8 @@ export class TopicFile {
     }
   }
 
-  read(segmentId: number, after: SourcePosition | undefined, limit: ReadLimit): StoredBatch<Extent>[] {
-    const descriptor = this.#descriptor;
-    const batches: StoredBatch<Extent>[] = [];
-    for (const { run, from, to } of slicesAfter(this.segments.get(segmentId) ?? [], after, limit)) {
-      for (let i = from; i < to; i++) {
-        const start = startOf(run, i);
-        const data = { descriptor, offset: run.offset + start, length: startOf(run, i + 1) - start };
-        batches.push({ position: positionAt(run, i), data, isCopy: run.isCopy });
-      }
-    }
-    return batches;
+  read(segmentId: number, after: SourcePosition | undefined, limit: ReadLimit): StoredBatch<Batch>[] {
+    return this.#access.read(this.#descriptor, slicesAfter(this.segments.get(segmentId) ?? [], after, limit));
   }
 }
 

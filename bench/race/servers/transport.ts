@@ -1,4 +1,4 @@
-/** Requests over one TCP connection. The destination connects, as a leaf node of NATS does. Nothing reconnects. */
+/** Requests over one TCP connection for each direction. The receiver connects, as a leaf node of NATS does. Nothing reconnects. */
 import { connect, type Socket } from 'node:net';
 import type { Receive } from 'isthmus/replication';
 import { LOOPBACK } from '../loopback.js';

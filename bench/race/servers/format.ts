@@ -1,4 +1,4 @@
-/** The batches of the lean host are the units of the race. */
+/** The batches of the hosts on a file are the units of the race. */
 import { bucketHash, type ClusterFormat, hashKey, type MessageHashes, segmentHash } from 'isthmus/replication';
 import { KEY_BYTES, LINE_END } from '../units.js';
 import { type Batch, bytesOf } from './batch.js';

@@ -1,28 +1,46 @@
-/** The store of the lean host: a folder with one file for each topic. */
+/** A folder with one file for each topic. The store cannot join the calls for several topics, so it leaves `topicsAtOnce` at its default. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterStore, StoredBatch, TopicReads, TopicWork, TopicWrites } from 'isthmus/replication';
+import type { ClusterStore, StoreChanges, StoredBatch, TopicReads, TopicWork, TopicWrites } from 'isthmus/replication';
 import { type Batch, bytesOf } from './batch.js';
+import type { BatchAccess } from './batch-access.js';
+import { ChangeLog } from './change-log.js';
 import { lastPositionOf, positionAt, runOf, slicesAfter } from './runs.js';
 import { type Changes, TopicFile } from './topic-file.js';
 
-export class LeanStore implements ClusterStore<Batch> {
-  /** The topics that this cluster sends. */
-  readonly sent: string[] = [];
+export class FileStore implements ClusterStore<Batch> {
   readonly files = new Map<string, TopicFile>();
   readonly #cluster: string;
   readonly #folder: string;
+  readonly #access: BatchAccess;
+  readonly #hidden = new Set<string>();
+  readonly #changeLog = new ChangeLog();
   readonly #locks = new Map<string, Promise<unknown>>();
   #state: string | undefined;
 
-  constructor(cluster: string, folder: string) {
+  constructor(cluster: string, folder: string, access: BatchAccess) {
     this.#cluster = cluster;
     this.#folder = folder;
+    this.#access = access;
     mkdirSync(folder);
   }
 
+  /** Hides a topic from the replication while its backlog is written. */
+  hide(name: string): void {
+    this.#hidden.add(name);
+  }
+
+  show(name: string): void {
+    this.#hidden.delete(name);
+    this.#changeLog.add(name);
+  }
+
   async listTopics(): Promise<readonly string[]> {
-    return [...this.sent];
+    return [...this.files.keys()].filter((name) => !this.#hidden.has(name) && this.files.get(name)?.facts?.exists);
+  }
+
+  async changes(since: string | undefined): Promise<StoreChanges> {
+    return this.#changeLog.since(since);
   }
 
   topic(name: string): TopicReads<Batch> {
@@ -39,12 +57,14 @@ export class LeanStore implements ClusterStore<Batch> {
   }
 
   transaction<Result>(name: string, work: TopicWork<Batch, Result>): Promise<Result> {
-    const file = this.files.get(name) ?? new TopicFile(join(this.#folder, `${name}.log`));
+    const file = this.files.get(name) ?? new TopicFile(join(this.#folder, `${name}.log`), this.#access);
     this.files.set(name, file);
     const turn = (this.#locks.get(name) ?? Promise.resolve()).then(async () => {
       const changes: Changes = { records: new Map(), appends: [] };
       const result = await work(writesOf(this.#cluster, file, changes));
       file.commit(changes);
+      const isChange = changes.facts !== undefined || changes.appends.some(({ isCopy }) => !isCopy);
+      if (isChange && !this.#hidden.has(name)) this.#changeLog.add(name);
       return result;
     });
     this.#locks.set(

@@ -1,41 +1,48 @@
-/** One process of the lean host, with `replicateCluster` or with the bare loop. Only east sends, as only the source of a mirror does. */
+/** One process of the plain, the bare or the lean host. Only east has a producer, as only the source of a mirror does. */
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { createLayout, createTopic, type Peer, replicateCluster, type SourcePosition } from 'isthmus/replication';
+import { createLayout, createTopic, type Receive, replicateCluster, type SourcePosition } from 'isthmus/replication';
 import { listen } from '../loopback.js';
 import { unitBytesOf } from '../units.js';
 import { bareReceiver, bareSender } from './bare-loop.js';
 import { type Batch, bytesOf } from './batch.js';
+import { LEAN_ACCESS, PLAIN_ACCESS } from './batch-access.js';
 import { readSettings, serveCommands } from './control.js';
-import { format } from './lean-format.js';
-import { LeanStore } from './lean-store.js';
+import { FileStore } from './file-store.js';
+import { format } from './format.js';
 import { positionAt } from './runs.js';
 import { receiveFrom, senderOn } from './transport.js';
 
 const PAGE = { maxBatches: 10_000, maxBytes: 2 ** 20 };
 
-const { cluster, folder, isBare } = readSettings();
-const store = new LeanStore(cluster, join(folder, cluster));
+const { cluster, folder, kind } = readSettings();
+const peer = cluster === 'east' ? 'west' : 'east';
+const store = new FileStore(cluster, join(folder, cluster), kind === 'lean' ? LEAN_ACCESS : PLAIN_ACCESS);
 const server = createServer({ noDelay: true });
 const connection = new Promise<Socket>((resolve) => server.once('connection', resolve));
 /** The bare loop does not ask the destination for its layout. */
 const destinationSegments = new Map<string, number>();
-let wake: (topic: string, segmentId: number) => void;
+let wake: Engine['wake'];
 
-function replicate(peers: Record<string, Peer<Batch>>) {
+interface Engine {
+  receive: Receive<Batch>;
+  wake(topic: string, segmentId: number): void;
+}
+
+function engineFor(send: Receive<Batch>): Engine {
+  if (kind === 'bare') {
+    const segmentsOf = (topic: string): number => destinationSegments.get(topic) ?? 1;
+    return { receive: bareReceiver(store), wake: bareSender(store, cluster, send, segmentsOf) };
+  }
+  const peers = kind === 'lean' && cluster === 'west' ? {} : { [peer]: { send } };
   return replicateCluster(store, peers, { cluster, format, wait, now: Date.now, onError: console.error });
 }
 
-async function startSource(): Promise<void> {
-  const send = senderOn(await connection);
-  const segmentsOf = (topic: string): number => destinationSegments.get(topic) ?? 1;
-  wake = isBare ? bareSender(store, cluster, send, segmentsOf) : replicate({ west: { send } }).wake;
-}
-
-async function startDestination(sourcePort: number): Promise<void> {
-  const receive = isBare ? bareReceiver(store) : replicate({}).receive;
-  receiveFrom('east', sourcePort, (request) => receive(request).finally(deliverNewUnits));
+async function start(peerPort: number): Promise<void> {
+  const engine = connection.then((socket) => engineFor(senderOn(socket)));
+  receiveFrom(peer, peerPort, async (request) => (await engine).receive(request).finally(deliverNewUnits));
+  wake = (await engine).wake;
 }
 
 function append(name: string, units: readonly Uint8Array[]): Promise<unknown> {
@@ -54,8 +61,9 @@ function positionAfter(topic: string, segmentId: number, count: number): SourceP
 
 const deliverNewUnits = serveCommands({
   listen: () => listen(server),
-  start: (peerPort) => (cluster === 'east' ? startSource() : startDestination(peerPort)),
+  start,
   async create(topic, segments) {
+    if (cluster === 'east') store.hide(topic);
     await createTopic(
       store,
       topic,
@@ -67,7 +75,7 @@ const deliverNewUnits = serveCommands({
   },
   copy(topic, heat) {
     destinationSegments.set(topic, heat.destinationSegments);
-    store.sent.push(topic);
+    store.show(topic);
     wake(topic, 0);
   },
   async produce(topic, unit) {
