@@ -1,5 +1,5 @@
 /** The two ways to keep batches in a file. */
-import { crc32 } from 'node:zlib';
+import { crc32 } from '@node-rs/crc32';
 import type { StoredBatch } from 'isthmus/replication';
 import { type Batch, copyBatches, type Extent } from './batch.js';
 import { positionAt, type Run, type Slice, startOf } from './runs.js';
@@ -15,7 +15,10 @@ export interface BatchAccess {
   read(descriptor: number, slices: readonly Slice<StoredRun>[]): StoredBatch<Batch>[];
 }
 
-/** Each batch gets a CRC-32. A read loads the bytes into a new buffer, and verifies each batch. */
+/**
+ * Each batch gets a CRC-32. A read loads the bytes into a new buffer, and verifies each batch.
+ * The checksum uses vector instructions, as that of NATS does. The `crc32` of `node:zlib` takes five times as long.
+ */
 export const PLAIN_ACCESS: BatchAccess = {
   checksumsOf: (batches) => new Uint32Array(batches.map((batch) => crc32(batch))),
   read(descriptor, slices) {
