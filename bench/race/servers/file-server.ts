@@ -35,8 +35,10 @@ function engineFor(send: Receive<Batch>): Engine {
     const segmentsOf = (topic: string): number => destinationSegments.get(topic) ?? 1;
     return { receive: bareReceiver(store), wake: bareSender(store, cluster, send, segmentsOf) };
   }
-  const peers = kind === 'lean' && cluster === 'west' ? {} : { [peer]: { send } };
-  return replicateCluster(store, peers, { cluster, format, wait, now: Date.now, onError: console.error });
+  const options = { cluster, format, wait, now: Date.now, onError: console.error };
+  if (kind === 'lean' && cluster === 'west')
+    return replicateCluster(store, {}, { ...options, receivesOnlyFrom: [peer] });
+  return replicateCluster(store, { [peer]: { send } }, options);
 }
 
 async function start(peerPort: number): Promise<void> {
