@@ -43,7 +43,13 @@ export const ROWS: readonly Row[] = [
   { ...FAR, title: '100 B, 50 ms', load: SINGLE_100_B },
   { ...FAR, title: '100 kB, 50 ms', load: BATCH_100_KB },
   { ...FAR, title: '100 a second, 50 ms', load: { ...SINGLE_1_KB, units: 150 }, unitsPerSecond: 100 },
-  { ...NEAR, title: '1,000 topics', load: { ...SINGLE_100_B, topics: 1_000, units: 100 } },
+  {
+    ...NEAR,
+    title: '1,000 topics',
+    load: { ...SINGLE_100_B, topics: 1_000, units: 100 },
+    // With a stream for each topic, NATS needs several times as long.
+    contenders: NEAR.contenders.filter((name) => name !== 'nats-default'),
+  },
   {
     ...NEAR,
     title: 're-batched to 4 segments',
