@@ -45,6 +45,13 @@ function receiveCopy({ west, pass }: ForkStage): Promise<void> {
   return pass(2_500);
 }
 
+/** A call of `wake` for an unknown segment opens a loop, whose cursor passes the copy. */
+async function passCopyInLoop(stage: ForkStage): Promise<void> {
+  await receiveCopy(stage);
+  stage.east.replication.wake('t', 1);
+  await stage.pass(500);
+}
+
 const blockedOf = ({ east }: ForkStage) => east.peerStatus('west')?.blocked ?? [];
 
 describe.each([
@@ -132,8 +139,16 @@ describe('the writes that a peer has dropped', () => {
     }
   });
 
-  it('are not confirmed if the failover has removed only a copy from another cluster', async () => {
+  it('do not exist if the failover has removed only a copy from another cluster that no loop has passed', async () => {
     const stage = await afterFailover(receiveCopy);
+    const written = await stage.writeMany(1, 5_000);
+
+    expect(stage.arrivalOf(written).missing).toEqual([]);
+    expect(stage.waitsIn('rejected')).toEqual([]);
+  });
+
+  it('are not confirmed if the failover has removed only a copy from another cluster', async () => {
+    const stage = await afterFailover(passCopyInLoop);
     const dropped = await stage.writeMany(1, 5_000);
 
     expect(stage.arrivalOf(dropped).missing).toEqual(dropped);
@@ -144,7 +159,7 @@ describe('the writes that a peer has dropped', () => {
     const key = 'segment/0/progress/west';
     let progress = '';
     const stage = await afterFailover(async (early) => {
-      await receiveCopy(early);
+      await passCopyInLoop(early);
       await early.pass(10_000);
       progress = early.east.store.records('t').get(key) ?? '';
     });
