@@ -4,6 +4,8 @@ import type { StoredBatch } from 'isthmus/replication';
 import { type Batch, copyBatches, type Extent } from './batch.js';
 import { positionAt, type Run, type Slice, startOf } from './runs.js';
 
+const NO_DATA = new Uint8Array(0);
+
 export interface StoredRun extends Run {
   /** Where its first batch starts in the file. */
   readonly offset: number;
@@ -22,7 +24,9 @@ export interface BatchAccess {
 export const PLAIN_ACCESS: BatchAccess = {
   checksumsOf: (batches) => new Uint32Array(batches.map((batch) => crc32(batch))),
   read(descriptor, slices) {
-    const extents = slices.map(({ run, from, to }) => extentOf(descriptor, run, from, to));
+    const extents = slices
+      .filter(({ needsData }) => needsData)
+      .map(({ run, from, to }) => extentOf(descriptor, run, from, to));
     const bytes = Buffer.allocUnsafe(extents.reduce((sum, { length }) => sum + length, 0));
     copyBatches(extents, bytes, 0);
     const { buffer } = bytes;
@@ -48,9 +52,9 @@ function batchesOf(
   dataOf: (run: StoredRun, index: number) => Batch,
 ): StoredBatch<Batch>[] {
   const batches: StoredBatch<Batch>[] = [];
-  for (const { run, from, to } of slices) {
+  for (const { run, from, to, needsData } of slices) {
     for (let i = from; i < to; i++)
-      batches.push({ position: positionAt(run, i), data: dataOf(run, i), isCopy: run.isCopy });
+      batches.push({ position: positionAt(run, i), data: needsData ? dataOf(run, i) : NO_DATA, isCopy: run.isCopy });
   }
   return batches;
 }

@@ -15,6 +15,8 @@ export interface Slice<Of extends Run> {
   readonly run: Of;
   readonly from: number;
   readonly to: number;
+  /** False for copies whose data the reader ignores. They do not count for `maxBytes`. */
+  readonly needsData: boolean;
 }
 
 export function runOf(batches: readonly Uint8Array[], isCopy: boolean, after: SourcePosition | undefined): Run {
@@ -51,7 +53,7 @@ export function lastPositionOf(runs: readonly Run[]): SourcePosition | undefined
 export function slicesAfter<Of extends Run>(
   runs: readonly Of[],
   after: SourcePosition | undefined,
-  { maxBatches, maxBytes }: ReadLimit,
+  { maxBatches, maxBytes, ignoresCopyData }: ReadLimit,
 ): Slice<Of>[] {
   const slices: Slice<Of>[] = [];
   let count = 0;
@@ -60,12 +62,13 @@ export function slicesAfter<Of extends Run>(
   for (let i = first, run = runs[i]; run !== undefined; run = runs[++i]) {
     const whole = run;
     const from = i === first ? firstWhere(run.count, (index) => isAfter(whole, index, after)) : 0;
+    const needsData = !(run.isCopy && ignoresCopyData);
     let to = from;
     for (; to < run.count && count < maxBatches; to++, count++) {
-      bytes += startOf(run, to + 1) - startOf(run, to);
+      if (needsData) bytes += startOf(run, to + 1) - startOf(run, to);
       if (bytes > maxBytes && count > 0) break;
     }
-    if (to > from) slices.push({ run, from, to });
+    if (to > from) slices.push({ run, from, to, needsData });
     if (to < run.count) break;
   }
   return slices;
