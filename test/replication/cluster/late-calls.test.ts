@@ -1,5 +1,6 @@
 /** A call of the store can end after later calls. Its result must then change nothing. */
 import { describe, expect, it, vi } from 'vitest';
+import { hang } from './operator-stage.js';
 import { newStage } from './stage.js';
 
 describe('a late call of the store', () => {
@@ -36,9 +37,9 @@ describe('a late call of the store', () => {
     const late = Promise.withResolvers<void>();
     east.create('orders');
     const firstFacts = east.store.factsOf('orders');
-    const facts = vi.fn(() => late.promise.then(() => firstFacts));
-    const reads = { ...east.store.topic('orders'), facts };
-    vi.spyOn(east.store, 'topic').mockReturnValueOnce(reads);
+    const reads = east.store.topic('orders');
+    const facts = vi.fn(reads.facts).mockReturnValueOnce(late.promise.then(() => firstFacts));
+    vi.spyOn(east.store, 'topic').mockReturnValueOnce({ ...reads, facts });
     await pass(300);
     expect(facts).toHaveBeenCalledOnce();
 
@@ -46,11 +47,11 @@ describe('a late call of the store', () => {
     east.create('orders');
     await settle(replication.untilCopied(east.produce('orders', 'new')));
     await pass(10_000);
-    const status = replication.topicStatus('orders');
-    expect(status).toMatchObject({ generation: 1, peers: [{ state: 'caughtUp' }] });
+    // No further read may correct a wrong generation.
+    east.store.before = hang;
     late.resolve();
     await pass(0);
 
-    expect(replication.topicStatus('orders')).toEqual(status);
+    expect(replication.topicStatus('orders')).toMatchObject({ generation: 1, peers: [{ state: 'caughtUp' }] });
   });
 });
