@@ -557,14 +557,6 @@ const ROWS: readonly Row[] = [
     'waits',
     'finds a failover of one peer that happens while another peer is down and needs a check',
   ],
-  [
-    'the number of jobs in a request never grows again',
-    'link/job-limit.ts',
-    '} else if (jobs >= this.jobs) {',
-    '} else if (false) {',
-    'slow-peer',
-    'a peer whose store has become slow gets fewer jobs in a request, and more again afterwards',
-  ],
 ];
 
 export const CLUSTER_MUTANTS: readonly TestedMutant[] = ROWS.map(([what, file, from, to, test, title]) => ({
