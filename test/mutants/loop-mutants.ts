@@ -382,8 +382,8 @@ const ROWS: readonly Row[] = [
   [
     'the progress is not read back',
     'loop/release.ts',
-    'earliest(kept.cursor, current.cursor)',
-    'this.keeper.saved.cursor',
+    'releasedUpTo(this.keeper.kept,',
+    'releasedUpTo(this.keeper.saved,',
     RETENTION,
     'replaces the progress',
   ],

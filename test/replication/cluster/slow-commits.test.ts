@@ -41,8 +41,8 @@ function withBacklog(segments = 1) {
   return { east, west, time, route, stored, copy };
 }
 
-function between(leastMs: number, mostMs: number): () => number {
-  const random = seededRandom(1);
+function between(leastMs: number, mostMs: number, seed = 1): () => number {
+  const random = seededRandom(seed);
   return () => leastMs + Math.round(random() * (mostMs - leastMs));
 }
 
@@ -98,10 +98,15 @@ it('a store that is quick again gets several requests at a time', async () => {
 
 describe('times that vary by chance leave the requests large', () => {
   it.each([600, 1_500])('on a link that delays each request by up to %i ms', async (mostMs) => {
-    const { time, route, copy } = withBacklog();
-    const delayMs = between(0, mostMs);
-    route.before = () => time.wait(delayMs());
-    expect((await copy(() => 1)).commits).toBeLessThan(COUNT / 3);
+    // One row of delays can give three times the commits of another, so the median counts.
+    const counts = [];
+    for (let seed = 1; seed <= 5; seed++) {
+      const { time, route, copy } = withBacklog();
+      const delayMs = between(0, mostMs, seed);
+      route.before = () => time.wait(delayMs());
+      counts.push((await copy(() => 1)).commits);
+    }
+    expect(counts.sort((a, b) => a - b)[2]).toBeLessThan(COUNT / 3);
   });
 
   it('with commits of up to 600 ms', async () => {

@@ -186,7 +186,6 @@ export class Pair<Data, Message extends MessageHashes> {
     const { topic, sender } = this;
     if (isReceived && isFirstLayout(layoutOf({ ...topic.id, layout: topic.layout }))) {
       this.records = firstRecords(this.progressOwner, topic, sender.context.settings);
-      this.#hasStarted = true;
       sender.checker.takeNamed(this);
       return this.park();
     }
@@ -248,6 +247,7 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   takeSeen(atMs: number): void {
+    this.#hasStarted = true;
     if (atMs >= this.lookedAtMs) this.isOld = false;
     if (atMs <= this.lookedAtMs || this.isClosed) return;
     this.lookedAtMs = atMs;
@@ -386,7 +386,7 @@ export class Pair<Data, Message extends MessageHashes> {
   /** Call it after each change. */
   update(): void {
     if (this.lag?.sinceMs === undefined) this.lag = undefined;
-    const isAtRest = this.isParked && this.lag === undefined && !this.isOld && !this.isUnreadable;
+    const isAtRest = this.isParked && this.lag === undefined && this.#hasStarted && !this.isOld && !this.isUnreadable;
     if (this.followsList) this.lookedAtMs = this.seenAtMs;
     this.followsList = isAtRest && this.sender.context.polls.isUnchanged(this.topic.id.name);
     if (!this.isClosed) this.sender.tally.take(this);

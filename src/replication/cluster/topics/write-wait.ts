@@ -73,6 +73,9 @@ export class WriteWait<Data, Message extends MessageHashes> {
     for (const receipt of receipts) {
       const lost = await findLost(errand, [receipt]);
       if (lost.length > 0 || topic.isGone) return this.run(options);
+      // Before that check, a loop can have given the write up as lost, and sent later batches.
+      const record = receipt.pair.recordOf(this.write.segmentId);
+      if (record !== undefined) this.#checkNotExcluded(receipt.pair, record);
     }
   }
 
@@ -105,11 +108,15 @@ export class WriteWait<Data, Message extends MessageHashes> {
     const { segmentId, position } = this.write;
     const record = pair.recordOf(segmentId);
     if (record === undefined) throw this.#error(NO_SEGMENT);
-    const reason = reasonNotCopied(record.progress, position);
-    if (reason !== undefined) throw this.#error(`for ${show(pair.sender.name)}, ${reason}`);
+    this.#checkNotExcluded(pair, record);
     if (isAfter(position, record.progress.cursor)) throw this.#error(GONE);
     if (mayBeDropped(record, position)) throw this.#error(FREED);
     return record;
+  }
+
+  #checkNotExcluded({ sender }: Pair<Data, Message>, { progress }: SegmentRecord): void {
+    const reason = reasonNotCopied(progress, this.write.position);
+    if (reason !== undefined) throw this.#error(`for ${show(sender.name)}, ${reason}`);
   }
 
   /**
