@@ -56,7 +56,7 @@ function unseen({ leastSeenTopic }: SenderStatus): string {
     return `because a new topic can have been unseen for that long. Unless there are over 50,000 topics, ${remedy}`;
   }
   const cause = `because the last look at the topic ${show(leastSeenTopic)} is that old. Only a write without wake waits for a look.`;
-  return `${cause} The polls reach about 2,000 segments in a minute. If you have fewer, ${remedy}`;
+  return `${cause} The polls reach about 2,000 segments in a minute. If you have more, give the store the function changes. Otherwise, ${remedy}`;
 }
 
 function countOf(topics: number): string {

@@ -9,7 +9,7 @@ import {
   readUpTo,
   type SegmentRecord,
   type Sighting,
-  withCopies,
+  withSighting,
 } from '../../send-queue/internal.js';
 import type { Context } from './context.js';
 import type { Pair } from './pair.js';
@@ -68,7 +68,7 @@ export async function lookAt<Data, Message extends MessageHashes>(
       if (sighting?.own.length) segmentIds.push(record.segment.segmentId);
       else if (sighting?.copies !== undefined && !isPlain(record)) return UNUSUAL;
       hasEnded &&= sighting?.hasEnded ?? true;
-      records.push(sighting === undefined ? record : withCopies(record, sighting, { nowMs, lagMs }));
+      records.push(sighting === undefined ? record : withSighting(record, sighting, { nowMs, lagMs }));
     }
     if (segmentIds.length > 0) return { type: 'writes', segmentIds };
     // Without `lastPosition`, only a loop finds an end in a steady flow of copies.

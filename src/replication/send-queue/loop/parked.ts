@@ -145,11 +145,19 @@ export function withSent<Data>(
   return { ...record, progress, saved, confirmed: cursor, release: marked, copies: undefined };
 }
 
+/** Takes a sighting whose own batches are all confirmed. */
+export function withSighting<Data>(record: SegmentRecord, sighting: Sighting<Data>, time: ReleaseTime): SegmentRecord {
+  const { lasting, startAfter } = record.progress;
+  const isEarly =
+    record.deletesEarly === undefined && isAfter(sighting.deletedUpTo, later(lasting?.cursor, startAfter));
+  return withCopies(isEarly ? { ...record, deletesEarly: true } : record, sighting, time);
+}
+
 /**
- * Takes a sighting whose own batches are all confirmed. Copies become deletable without a call of the destination, and without a save.
+ * Copies become deletable without a call of the destination, and without a save.
  * But they too must outlast the lag of a replica, because a failover can give their positions to new batches.
  */
-export function withCopies<Data>(record: SegmentRecord, sighting: Sighting<Data>, time: ReleaseTime): SegmentRecord {
+function withCopies<Data>(record: SegmentRecord, sighting: Sighting<Data>, time: ReleaseTime): SegmentRecord {
   const { copies: before } = record;
   const upTo = sighting.copies?.upTo ?? before?.upTo;
   if (upTo === undefined || sighting.anchor === 'unread') return record;
@@ -186,8 +194,9 @@ export function withSaved(record: SegmentRecord, saved: Progress, lagMs: number)
  * True if a save would release batches, or would be the first sign that the topic has exchanged copies. An old cursor alone does no harm,
  * because the windows of the destination drop each repeat.
  */
-export function needsSave({ progress, saved }: SegmentRecord, lagMs: number): boolean {
+export function needsSave({ progress, saved, deletesEarly }: SegmentRecord, lagMs: number): boolean {
   if (saved === undefined) return false;
+  if (deletesEarly) return true;
   return (
     lagMs === 0 || saved.lasting !== progress.lasting || (saved.evidence.length === 0 && progress.evidence.length > 0)
   );
