@@ -11,7 +11,7 @@ const ROWS: readonly Row[] = [
     "return this.#phase === 'ready';",
     'return this.#isPrepared;',
     'starting-point',
-    'does not get the history after a failover of the source to 0 ms back, before the join',
+    'does not get the history if the process crashes before it has repaired a join that a failover has undone',
   ],
   [
     'a failover causes no check of the starts',
@@ -51,7 +51,7 @@ const ROWS: readonly Row[] = [
     'await context.clock.sleep(context.settings.maxReplicaLagMs);',
     '',
     'starting-point',
-    'does not get the history if the source restarts, and fails over 5000 ms later',
+    'does not get the history if the process crashes before it has repaired a join that a failover has undone',
   ],
   [
     'a loop does not check that its topic still has the start',
@@ -539,7 +539,15 @@ const ROWS: readonly Row[] = [
     '!run.isOver && facts.life',
     'facts.life',
     'late-calls',
-    'a late save of progress does not overwrite the starting point of a later join',
+    'does not overwrite the starting point of a later join',
+  ],
+  [
+    'a late save of a pair without a loop overwrites a new starting point',
+    'topics/release-save.ts',
+    'isCurrent(save) &&\n        facts.life',
+    'facts.life',
+    'late-calls',
+    'does not overwrite the starting point of a later join',
   ],
   [
     'an older read of the facts replaces a newer one',

@@ -4,15 +4,21 @@ import { hang } from './operator-stage.js';
 import { newStage } from './stage.js';
 
 describe('a late call of the store', () => {
-  it('a late save of progress does not overwrite the starting point of a later join', async () => {
+  it.each([
+    ['a pair without a loop', false],
+    ['the loop that an outage has opened', true],
+  ])('a late save of %s does not overwrite the starting point of a later join', async (_, hasOutage) => {
     const { east, west, pass, settle } = newStage(['east', 'west']);
     east.create('orders');
-    const replication = east.start();
-    await pass(5_000);
+    const replication = east.start({ maxReplicaLagMs: 1_000 });
+    await pass(20_000);
     const late = Promise.withResolvers<void>();
     east.store.before = (call) => call === 'transaction' && late.promise;
     const transactions = east.store.calls.get('transaction') ?? 0;
+    west.isDown = hasOutage;
     east.produce('orders', 'copied');
+    await pass(3_000);
+    west.isDown = false;
     await pass(10_000);
     expect(east.store.calls.get('transaction')).toBeGreaterThan(transactions);
     east.store.before = undefined;
