@@ -25,7 +25,11 @@ export type Urgency = (typeof URGENCIES)[number];
 
 export const URGENCIES = ['urgent', 'background'] as const;
 
-export type LimitedStore<Data> = ClusterStore<Data> & { readonly topicsAtOnce: number };
+export interface LimitedStore<Data> extends ClusterStore<Data> {
+  readonly topicsAtOnce: number;
+  /** Gives all calls of `work` one slot. Take it for work with a timeout, which must not count the wait for a slot. */
+  inOneSlot<Value>(work: (store: ClusterStore<Data>) => Promise<Value>): Promise<Value>;
+}
 
 type Work<Value> = () => Promise<Value> | Value;
 
@@ -103,6 +107,7 @@ export class StoreAccess<Data> {
     const { listGenerations } = store;
     return {
       topicsAtOnce: this.limit,
+      inOneSlot: (work) => this.run('background', work),
       topic: (name) => this.#limitedReads(store.topic(name)),
       transaction: (name, work) => this.run('background', () => store.transaction(name, work)),
       listTopics: () => store.listTopics(),

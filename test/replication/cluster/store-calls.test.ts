@@ -111,3 +111,17 @@ describe('topicsAtOnce of a store', () => {
     expect(most[1]?.most).toBeLessThanOrEqual(2 * topicsAtOnce);
   });
 });
+
+it('a first join that waits behind the polls of many topics reports no earlier deletion as a loss', async () => {
+  const { east, west, time, pass } = newStage(['east', 'west']);
+  const names = topicsOn(east, 600);
+  for (const name of names) {
+    east.store.trim(name, east.store.produce(name, 'deleted'));
+    east.store.produce(name, 'kept');
+  }
+  east.store.before = (call) => call === 'facts' && time.wait(100);
+  east.start();
+  await pass(MINUTE);
+  expect(names.filter((name) => west.store.data(name).join() !== 'kept')).toEqual([]);
+  expect(east.codes()).toEqual([]);
+});

@@ -5,7 +5,7 @@
 import { earliest, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import { inTransaction, layoutOf, ONE_BATCH, readFacts, readSegment } from '../records.js';
-import type { TopicFacts, TopicReads } from '../store.js';
+import type { ClusterStore, TopicFacts, TopicReads } from '../store.js';
 import { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from '../topics/index.js';
 import { deletedHistoryOf } from './bounds.js';
 import type { PeersContext } from './context.js';
@@ -40,15 +40,14 @@ export class DeletedHistory<Data> {
   async prepare(name: string): Promise<void> {
     // A second look would also pass the batches that were deleted after the join.
     if (!this.kept.has(name)) {
-      const history = await this.#attempt(name, () => this.#look(name));
+      const history = await this.#attempt(name, (store) => this.#look(store.topic(name)));
       if (history === undefined) return;
-      this.kept.set(name, { restore: () => this.#attempt(name, () => this.#store(name, history)) });
+      this.kept.set(name, { restore: () => this.#attempt(name, (store) => this.#store(store, name, history)) });
     }
     await this.kept.get(name)?.restore();
   }
 
-  async #look(name: string): Promise<History | undefined> {
-    const topic = this.context.store.topic(name);
+  async #look(topic: TopicReads<Data>): Promise<History | undefined> {
     const facts = await readFacts(topic);
     if (!facts.exists) return undefined;
     const owner = this.#ownerOf(facts);
@@ -57,8 +56,7 @@ export class DeletedHistory<Data> {
     return starts.length === 0 || (await hasProgress(topic, owner, facts)) ? undefined : { owner, starts };
   }
 
-  async #store(name: string, history: History): Promise<void> {
-    const { store } = this.context;
+  async #store(store: ClusterStore<Data>, name: string, history: History): Promise<void> {
     if ((await missingStarts(store.topic(name), history)).length === 0) return;
     await inTransaction(store, name, async (topic) => {
       // This runs under the lock of the topic, so a late transaction cannot overwrite the work of a later join.
@@ -70,11 +68,13 @@ export class DeletedHistory<Data> {
   }
 
   /** Returns undefined if the step is given up. */
-  async #attempt<Value>(name: string, step: () => Promise<Value>): Promise<Value | undefined> {
+  async #attempt<Value>(name: string, step: (store: ClusterStore<Data>) => Promise<Value>): Promise<Value | undefined> {
     if (this.#hungSteps >= MAX_HUNG_STEPS) return undefined;
     const { clock } = this.context;
     const place = { peer: this.peer, topic: name };
-    const outcome = await Promise.race([clock.call('the look at deleted batches', step, place), clock.sleep(STEP_MS)]);
+    const outcome = await this.context.store.inOneSlot((store) =>
+      Promise.race([clock.call('the look at deleted batches', () => step(store), place), clock.sleep(STEP_MS)]),
+    );
     this.#hungSteps = outcome === undefined ? this.#hungSteps + 1 : 0;
     const attempts = (this.#failures.get(name) ?? 0) + 1;
     this.#failures.delete(name);

@@ -1,7 +1,7 @@
 /** Stores the copies of one job in one transaction. */
 
 import { isAfter, later, parseSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
-import { refuseArgument } from '../../../modules/errors.js';
+import { checkFunctions, refuseArgument } from '../../../modules/errors.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
 import { lifeIn, textOf } from '../../send-queue/internal.js';
 import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
@@ -44,6 +44,7 @@ export async function storeCopies<Data>(
     let earlierLife: LifeCopy | undefined;
     for (const [segmentId, ofSegment] of batchesBySegment(newRunsOf(admission))) {
       const isFirstCopy = windows.get(windowKey(segmentId, producer)) === undefined;
+      checkFunctions('the topic of the store', topic, 'append');
       const append = () => topic.append(segmentId, ofSegment, origin);
       await (isFirstCopy ? checkMarked({ store, topic }, segmentId, now(), append) : append());
       if (!isFirstCopy || lifeIn(producer) === undefined) continue;
