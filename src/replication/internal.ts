@@ -1,2 +1,2 @@
 /** What the test of a whole broker needs beyond the public names. */
-export { layoutOf, readFacts } from './cluster/records.js';
+export { layoutOf, ONE_BATCH, readFacts } from './cluster/records.js';

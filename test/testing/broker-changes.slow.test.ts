@@ -36,6 +36,12 @@ const BUGS: [bug: string, variant: Variant, found: string, rule: string][] = [
     NAMES_ALL,
   ],
   [
+    'leaves out the copies',
+    quirky({ ignores: ['copy', 'other'] }),
+    'leaves out a copy in the topic "orders"',
+    NAMES_ALL,
+  ],
+  [
     'names only the last changed topic',
     quirky({ namesOnlyLast: true }),
     'leaves out a write to the topic "audit" without any fault',
@@ -202,7 +208,7 @@ let calls = 0;
 
 const CORRECT: [store: string, variant: Variant][] = [
   ['names just the changed topics, and has `topicsAtOnce`', quirky({}, { store: { topicsAtOnce: 1 } })],
-  ['also names the topics with a copy or a record, and reads the token first', quirky({ ignores: [], first: 'token' })],
+  ['also names the topics with a record, and reads the token first', quirky({ ignores: [], first: 'token' })],
   [
     'names each topic twice, and one that it does not have',
     around(async (correct) => {

@@ -63,7 +63,7 @@ export class FileStore implements ClusterStore<Batch> {
       const changes: Changes = { records: new Map(), appends: [] };
       const result = await work(writesOf(this.#cluster, file, changes));
       file.commit(changes);
-      const isChange = changes.facts !== undefined || changes.appends.some(({ isCopy }) => !isCopy);
+      const isChange = changes.facts !== undefined || changes.appends.length > 0;
       if (isChange && !this.#hidden.has(name)) this.#changeLog.add(name);
       return result;
     });

@@ -11,7 +11,7 @@ import { localBatchesOf, storesOf } from './store-reads.js';
 
 export const CHANGE_RULES = {
   namesAll:
-    '`changes` must name each topic that has got a batch of a local producer or other facts since the token. Record the change in the transaction that makes it.',
+    '`changes` must name each topic that has got a batch, a copy or other facts since the token. Record the change in the transaction that makes it.',
   consumesNothing:
     'A call of `changes` must consume nothing, because each reader has its own token. If you have deleted the changes after a token, return `topics: undefined`.',
   lateCommit:
@@ -76,6 +76,13 @@ export class ChangeReader {
       if (change !== undefined) fail(`\`changes\` leaves out ${change} the topic ${show(name)} ${when}`, rule);
     }
     return { token, topics: new Map([...mark.topics, ...[...after].filter(([name]) => named.includes(name))]) };
+  }
+
+  /** Call it after a copy has been appended to that topic. */
+  async checkCopy({ token }: ChangeMark, name: string): Promise<void> {
+    const { topics } = await this.#spared(token, 'after a copy');
+    if (topics?.includes(name) !== false) return;
+    fail(`\`changes\` leaves out a copy in the topic ${show(name)}`, CHANGE_RULES.namesAll);
   }
 
   async checkCannotTell({ token }: ChangeMark, when: string): Promise<void> {

@@ -1,6 +1,6 @@
 /** Checks `changes` of a store through each kind of change, races, a crash and restores. A needless name is no failure. */
 import type { StoreChanges } from '../../replication/index.js';
-import { readFacts } from '../../replication/internal.js';
+import { layoutOf, ONE_BATCH, readFacts } from '../../replication/internal.js';
 import { watched } from '../suite/index.js';
 import { type AskChanges, CHANGE_RULES, type ChangeCase, ChangeReader } from './change-reader.js';
 import type { BrokerCluster } from './cluster.js';
@@ -65,9 +65,19 @@ class ChangeChecks {
     await this.#checkSecondStore();
     await this.#checkReplica();
     await this.#checkCrash();
-    if (setup.backUp === undefined) return;
-    await this.#checkRestore('failOver', 'a failover under the running broker');
-    await this.#checkRestore('restore', 'a stop and a restore');
+    if (setup.backUp !== undefined) {
+      await this.#checkRestore('failOver', 'a failover under the running broker');
+      await this.#checkRestore('restore', 'a stop and a restore');
+    }
+    await this.#checkCopy();
+  }
+
+  /** The sender learns in no other way of the copies that another process has stored. It comes last, because it repeats a message. */
+  async #checkCopy(): Promise<void> {
+    await this.#write();
+    const mark = await this.#reader.start();
+    await withStores(this.#east, appendCopy);
+    await this.#reader.checkCopy(mark, storesOf(this.#east).topic);
   }
 
   async #checkWrites(): Promise<void> {
@@ -265,6 +275,15 @@ async function createInTransaction(
   await stores.first.transaction(name, async (topic) => {
     await topic.createTopic?.(0, layout);
     await beforeCommit?.();
+  });
+}
+
+function appendCopy({ first, topic: name }: BrokerStores): Promise<void> {
+  return first.transaction(name, async (topic) => {
+    for (const { segmentId } of layoutOf(await readFacts(topic)).active) {
+      const [batch] = (await topic.read(segmentId, undefined, ONE_BATCH)).batches;
+      if (batch !== undefined) await topic.append(segmentId, [batch.data], 'west');
+    }
   });
 }
 

@@ -1,6 +1,8 @@
 /** What happens between a write that is sent without a loop, and the save of its progress. */
 import { describe, expect, it } from 'vitest';
+import { hasReached } from '../../../src/modules/entry/index.js';
 import { nextPosition } from '../../../src/replication/index.js';
+import { topicsOn } from './loads.js';
 import type { MemoryStoreOptions } from './memory-store.js';
 import { fail, hang, MINUTE, SECOND } from './operator-stage.js';
 import { newStage } from './stage.js';
@@ -71,11 +73,9 @@ describe('a write whose progress is not saved yet', () => {
 
   it('draws no report of a loss if the host deletes each copied batch at once, and takes a new life at each start', async () => {
     const { east, west, pass } = await quietTopic({ hasLives: true });
-    for (const batch of ['a', 'b']) {
-      east.produce('t', batch);
-      await pass(5 * SECOND);
-      east.store.trim('t');
-    }
+    for (const batch of ['a', 'b']) east.produce('t', batch);
+    await pass(5 * SECOND);
+    east.store.trim('t');
     east.stop();
     east.store.beginLife();
     east.start();
@@ -143,6 +143,28 @@ describe('a write to a quiet topic', () => {
     await pass(7 * SECOND);
     expect(west.store.data('t')).toEqual(['first', 'a']);
   });
+});
+
+it.each([true, false])('steady writes without wake become deletable, with namesChanges: %s', async (namesChanges) => {
+  const { east, time, pass } = await quietTopic({ namesChanges });
+  east.to('west').delayMs = namesChanges ? 75 : 5;
+  east.store.before = (call) => call !== 'transaction' && call !== 'commit' && call !== 'put' && time.wait(2);
+  const first = east.store.produce('t', 'a');
+  for (let i = 0; i < 2_000; i++) {
+    await pass(50);
+    east.store.produce('t', 'a');
+  }
+  expect(hasReached(east.replication.deletableUpTo(TOPIC), first)).toBe(true);
+});
+
+it('polls find the writes to 500 topics at about 35 topics in a second', async () => {
+  const { east, west, pass } = newStage(['east', 'west']);
+  const names = topicsOn(east, 500);
+  east.start();
+  await pass(MINUTE);
+  for (const name of names) east.store.produce(name, 'a');
+  await pass(18 * SECOND);
+  expect(names.filter((name) => west.store.data(name).length === 0)).toEqual([]);
 });
 
 describe('a copy from another cluster', () => {

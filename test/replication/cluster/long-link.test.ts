@@ -139,7 +139,7 @@ it('a lost response causes one retry, and the next copy follows without a pause 
   await pass(1_000);
   east.produce('orders', '2');
   await pass(1_200);
-  expect(west.store.data('orders')).toEqual([first, '1', '2']);
+  expect(west.store.data('orders').map(Number)).toEqual([0, 1, 2]);
   expect(route.batchBytes).toBe(first.length + 3);
 });
 

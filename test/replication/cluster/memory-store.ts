@@ -230,7 +230,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
       const isCommitted = await this.#call('commit', name, () => {
         if (!this.#undisturbed.delete(name)) return false;
         if (draft.topic === undefined) return true;
-        if (!haveSameFacts(stored, draft.topic)) this.#noteChange(name);
+        if (draft.hasCopies || !haveSameFacts(stored, draft.topic)) this.#noteChange(name);
         this.#topics.set(name, draft.topic);
         for (const append of draft.appends) append(draft.topic);
         return true;
@@ -291,6 +291,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
       append: (segmentId, batches, origin) =>
         this.#call('append', name, () => {
           checkActive(existing(), segmentId);
+          draft.hasCopies = true;
           draft.appends.push((topic) => {
             for (const data of batches) this.#append(topic, segmentId, data, origin);
           });
@@ -381,6 +382,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
 interface Draft<Data> {
   topic: MemoryTopic<Data> | undefined;
   readonly appends: ((topic: MemoryTopic<Data>) => void)[];
+  hasCopies?: true;
 }
 
 function created<Data>(old: MemoryTopic<Data> | undefined, generation: number, layout?: Layout): MemoryTopic<Data> {

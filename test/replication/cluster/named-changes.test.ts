@@ -68,6 +68,14 @@ describe('a store that names its changes', () => {
     expect(east.replication.status().health).toBe('healthy');
   });
 
+  it('releases the copies that another process has stored', async () => {
+    const { west, pass } = await atRest();
+    await west.store.transaction('topic 7', (topic) => topic.append(0, ['copy'], 'east'));
+    await pass(65 * SECOND);
+    const deletable = west.replication.deletableUpTo({ name: 'topic 7', generation: 0 });
+    expect(deletable).toEqual(west.store.batches('topic 7').at(-1)?.position);
+  });
+
   it('is polled if it can never tell', async () => {
     const { east, west, pass } = await atRest();
     restartWith(east, ({ token }) => ({ token, topics: undefined }));

@@ -13,7 +13,7 @@ interface Log {
 }
 
 export class TopicInMemory implements TopicWrites<MemoryBatch> {
-  /** True if this draft has got a batch of a local producer, or other facts. */
+  /** True if this draft has got a batch, or other facts. */
   isChanged = false;
   #facts: TopicFacts = { exists: false, generation: 0 };
   #logs = new Map<number, Log>();
@@ -53,7 +53,7 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
       list.push({ position, data, isCopy, life, stamp: stampOf(data) });
     }
     this.#logs.set(segmentId, { list, length: list.length });
-    this.isChanged ||= !isCopy;
+    this.isChanged = true;
   }
 
   async facts(): Promise<TopicFacts> {

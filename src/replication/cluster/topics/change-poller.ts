@@ -23,6 +23,7 @@ const CALLS_IN_TURN = 3;
 const SECOND_MS = 1_000;
 /** One topic in this time shows a store whose list leaves changes out. */
 const SAFETY_NET_MS = 5_000;
+const MOST_DEBT = 200;
 
 interface Poll {
   /** Undefined while it waits for a slot. */
@@ -42,8 +43,10 @@ export class ChangePoller<Data, Message extends MessageHashes> {
   readonly #running = new Map<string, Poll>();
   readonly #failures = new Map<string, string>();
   readonly #woken = new WeakSet<Topic<Data, Message>>();
-  /** It is negative after expensive polls. */
+  /** It is negative after a topic with many segments. */
   #calls = 0;
+  /** The calls of polls beyond the budget. Each tick repays one, so a write without `wake` waits hardly longer. */
+  #debt = 0;
 
   constructor(
     private readonly context: Context<Data, Message>,
@@ -95,9 +98,9 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     this.#due.add(name);
   }
 
-  /** Polls at once, and takes the calls from the budget. */
+  /** Polls at once. The later turns make up for the calls. */
   pollInBudget(name: string, urgency: Urgency): void {
-    this.#calls -= this.#callsFor(name);
+    this.#debt += this.#callsFor(name);
     this.pollNow(name, urgency);
   }
 
@@ -124,17 +127,22 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     const ticks = isBusy || this.catalog.names.size >= JOINED.fromTopics ? JOINED.ticks : 1;
     if (clock.nowMs % (ticks * TICK_MS) !== 0 || isPolling) return;
     const shares = isBusy ? 1 : ticks;
-    const mostDebt = (CALLS_PER_TICK * SECOND_MS) / TICK_MS;
-    this.#calls = Math.max(-mostDebt, Math.min(0, this.#calls)) + shares * CALLS_PER_TICK;
-    const reserved = shares * CALLS_IN_TURN;
+    const repaid = Math.min(this.#debt, shares);
+    this.#debt = Math.min(MOST_DEBT, this.#debt - repaid);
+    this.#calls = Math.min(0, this.#calls) + shares * CALLS_PER_TICK - repaid;
+    const { isWorking } = this.list;
     for (const name of this.#outOfTurn) {
+      if (this.#calls <= (isWorking ? 0 : shares * CALLS_IN_TURN)) break;
       this.#outOfTurn.delete(name);
-      this.pollInBudget(name, 'background');
-      if (this.#calls <= reserved) break;
+      this.#pollInTurn(name);
     }
-    const withList = Number(clock.nowMs % SAFETY_NET_MS === 0);
-    for (const name of this.#turnsFor(this.list.isWorking ? withList : Math.max(reserved, this.#calls)))
-      this.pollInBudget(name, 'background');
+    const ofSafetyNet = Number(clock.nowMs % SAFETY_NET_MS === 0);
+    for (const name of this.#turnsFor(isWorking ? ofSafetyNet : this.#calls)) this.#pollInTurn(name);
+  }
+
+  #pollInTurn(name: string): void {
+    this.#calls -= this.#callsFor(name);
+    this.pollNow(name, 'background');
   }
 
   get #isPolling(): boolean {
@@ -170,7 +178,8 @@ export class ChangePoller<Data, Message extends MessageHashes> {
       this.#changed.set(name, {});
       if (isNew) for (const pair of catalog.get(name)?.pairs ?? []) pair.update();
       if (names === undefined) this.pollSoon(name);
-      else this.pollNow(name, 'urgent');
+      // Many names must not hold up the writes that are known.
+      else this.pollNow(name, names.length > this.context.access.limit ? 'background' : 'urgent');
     }
   }
 
@@ -222,7 +231,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
           name,
           hasChanged: change !== undefined,
         });
-        this.#calls -= Math.max(0, 1 + reads - this.#callsFor(name));
+        this.#debt += Math.max(0, 1 + reads - this.#callsFor(name));
         if (!hasEnded) poll.next ??= 'background';
         else if (change !== undefined && change === this.#changed.get(name)) this.#changed.delete(name);
       });

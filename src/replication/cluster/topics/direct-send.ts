@@ -18,8 +18,8 @@ import {
   sizesOf,
   sourcesOf,
   View,
+  withCopies,
   withSent,
-  withSighting,
   withView,
 } from '../../send-queue/internal.js';
 import { assert } from '../assert.js';
@@ -211,7 +211,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     assert(record !== undefined, 'a direct send has a record for each segment');
     if (!(await this.#store(record, sighting.own))) return false;
     const time = this.#time;
-    pair.change(record, (one) => withSighting(withSent(one, sighting.own, time), sighting, time));
+    pair.change(record, (one) => withCopies(withSent(one, sighting.own, time), sighting, time));
     return true;
   }
 

@@ -9,7 +9,7 @@ import {
   readUpTo,
   type SegmentRecord,
   type Sighting,
-  withSighting,
+  withCopies,
 } from '../../send-queue/internal.js';
 import type { Context } from './context.js';
 import type { Pair } from './pair.js';
@@ -47,7 +47,7 @@ export async function lookAt<Data, Message extends MessageHashes>(
     const after = readUpTo(record);
     const isAnchored = isPlain(record) && (isDoubtful || needsAnchor(record, { nowMs, lagMs }));
     const key = `${segment.segmentId} ${after && formatSourcePosition(after)} ${isAnchored}`;
-    const known = seen.get(key) ?? (isAnchored ? undefined : await glance(segment, after));
+    const known = seen.get(key) ?? (isAnchored ? undefined : await glance(segment, after, context));
     const sighting = known ?? (await scan(segment, after, 0, context));
     seen.set(key, sighting);
     return sighting;
@@ -68,7 +68,7 @@ export async function lookAt<Data, Message extends MessageHashes>(
       if (sighting?.own.length) segmentIds.push(record.segment.segmentId);
       else if (sighting?.copies !== undefined && !isPlain(record)) return UNUSUAL;
       hasEnded &&= sighting?.hasEnded ?? true;
-      records.push(sighting === undefined ? record : withSighting(record, sighting, { nowMs, lagMs }));
+      records.push(sighting === undefined ? record : withCopies(record, sighting, { nowMs, lagMs }));
     }
     if (segmentIds.length > 0) return { type: 'writes', segmentIds };
     // Without `lastPosition`, only a loop finds an end in a steady flow of copies.

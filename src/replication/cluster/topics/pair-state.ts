@@ -6,7 +6,7 @@ import type { DirectSend } from './direct-send.js';
 import type { OpenLoop } from './open-loop.js';
 
 export type PairState<Data, Message extends MessageHashes> =
-  /** Its records are all that is known about the topic, and the peer has confirmed them. Only this state has an alarm. */
+  /** Its records are all that is known about the topic, and the peer has confirmed them. */
   | { readonly type: 'parked' }
   /** It waits for a turn. With `needsLoop`, its records can be wrong or outdated, and nothing is sent or saved from them. */
   | { readonly type: 'queued'; readonly urgency: Urgency; readonly needsLoop: boolean }
@@ -41,6 +41,7 @@ export function checkedStep<Data, Message extends MessageHashes>(
   return after;
 }
 
+/** Only in these states does a pair have an alarm, get checks, and save its progress without a loop. */
 export function reliesOnRecords<Data, Message extends MessageHashes>(state: PairState<Data, Message>): boolean {
   return state.type === 'parked' || state.type === 'sending' || (state.type === 'queued' && !state.needsLoop);
 }

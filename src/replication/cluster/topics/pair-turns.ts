@@ -25,7 +25,7 @@ export class PairTurns<Data, Message extends MessageHashes> {
     urgent: { waiting: new Set(), open: new Set(), isScheduled: false },
     background: { waiting: new Set(), open: new Set(), isScheduled: false },
   };
-  /** The parked pairs that have work at some time, by that second. */
+  /** The pairs without a loop that have work at some time, by that second. */
   readonly #alarms = new Map<number, Set<Pair<Data, Message>>>();
   readonly #alarmOf = new Map<Pair<Data, Message>, number>();
   /** The turns that have begun since the last pause or tick. */

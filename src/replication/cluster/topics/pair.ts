@@ -107,6 +107,10 @@ export class Pair<Data, Message extends MessageHashes> {
     return this.#state.type === 'parked';
   }
 
+  get isSending(): boolean {
+    return this.#state.type === 'sending';
+  }
+
   /** True if no loop is open or needed, so that a check can compare the records with the peer. */
   get reliesOnRecords(): boolean {
     return reliesOnRecords(this.#state) && this.records.length > 0;
@@ -212,19 +216,18 @@ export class Pair<Data, Message extends MessageHashes> {
     else this.#ask('background', true);
   }
 
-  /** Takes the result of a look that has begun at `atMs`. Returns true if that look has seen the last batch of the present records. */
-  takeNews(news: News | undefined, atMs: number): boolean {
+  /** Takes the result of a look that has begun at `atMs`. */
+  takeNews(news: News | undefined, atMs: number): void {
     if (news?.type === 'writes') for (const segmentId of news.segmentIds) this.wake(segmentId);
     if (news?.type === 'unusual') this.stir();
     const isCurrent = news?.type === 'quiet' && this.isParked && this.records === news.before;
     if (isCurrent && news.records !== news.before) this.#takeRecords(news.records);
-    if (this.lag !== undefined) return isCurrent;
+    if (this.lag !== undefined) return;
     // A look does not read the segments that wait.
     const hasReadAll = this.records.every(({ state }) => state === 'copying' || state === 'drained');
     if (news?.type === 'quiet' && hasReadAll) {
       if (news.hasEnded) this.takeSeen(atMs);
     } else if (!this.isRunning) this.takeWrite();
-    return isCurrent;
   }
 
   /** Takes a check of this epoch that has found all copies. `startMs` is a time of the ticks. */
@@ -238,7 +241,7 @@ export class Pair<Data, Message extends MessageHashes> {
   takeAlarm(): void {
     const { clock, polls } = this.sender.context;
     const { loop, check, look } = this.#dueTimes;
-    assert(this.isParked, 'only a parked pair has an alarm');
+    assert(this.reliesOnRecords, 'only a pair that relies on its records has an alarm');
     if (loop <= clock.nowMs) return this.stir();
     if (check <= clock.nowMs) this.sender.checker.checkSoon(this);
     if (look <= clock.nowMs) polls.pollInstead(this.topic.id.name);
@@ -415,11 +418,11 @@ export class Pair<Data, Message extends MessageHashes> {
   }
 
   #setAlarm(): void {
-    if (this.isParked) this.sender.turns.setAlarm(this, Math.min(...Object.values(this.#dueTimes)));
+    if (this.reliesOnRecords) this.sender.turns.setAlarm(this, Math.min(...Object.values(this.#dueTimes)));
   }
 
   #enter(state: PairState<Data, Message>): void {
-    if (this.isParked) this.sender.turns.setAlarm(this, Number.POSITIVE_INFINITY);
+    if (!reliesOnRecords(state)) this.sender.turns.setAlarm(this, Number.POSITIVE_INFINITY);
     this.#state = checkedStep(this.#state, state, this.doubt === undefined && this.refusal === undefined);
   }
 

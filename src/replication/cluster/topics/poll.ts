@@ -52,7 +52,9 @@ export async function pollTopic<Data, Message extends MessageHashes>(
   }
   // A failover often follows a failure.
   const news = await lookAt(context, { topic, reads }, polled, hasChanged || topic.isUnreadable);
-  const quiet = polled.filter((pair) => pair.takeNews(news.get(pair), startMs));
-  await saveReleases(context, { name, reads, store }, quiet);
+  for (const pair of polled) pair.takeNews(news.get(pair), startMs);
+  // A pair that sends has looked for its last batch itself. Under steady writes, no poll would find it at rest.
+  const seen = topic.pairs.filter((pair) => pair.reliesOnRecords && (news.has(pair) || pair.isSending));
+  await saveReleases(context, { name, reads, store }, seen);
   return { reads: count, hasEnded: news.values().every((one) => one.type !== 'quiet' || one.hasEnded) };
 }

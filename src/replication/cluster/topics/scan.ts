@@ -33,14 +33,16 @@ export interface ScannedSegment<Data> {
   readonly segmentId: number;
 }
 
-/** Returns undefined if a batch follows the position. It costs one read, and does not notice a restore. */
-export async function glance<Data>(
+/** Returns undefined if a copy follows the position. It costs one read, and does not notice a restore. */
+export async function glance<Data, Message>(
   { reads, segmentId }: ScannedSegment<Data>,
   after: SourcePosition | undefined,
+  { format }: ScanTools<Data, Message>,
 ): Promise<Sighting<Data> | undefined> {
-  const { batches, deletedUpTo } = await readSegment(reads, segmentId, after, { ...ONE_BATCH, ignoresCopyData: true });
-  if (batches.length > 0) return undefined;
-  return { own: [], copies: undefined, deletedUpTo: deletedUpTo ?? undefined, hasEnded: true, anchor: 'unread' };
+  const result = await readSegment(reads, segmentId, after, { ...ONE_BATCH, ignoresCopyData: true });
+  const { batches: own, retention } = checkedResult(result, after, { format, hasLives: true });
+  if (own.some(({ isCopy }) => isCopy)) return undefined;
+  return { own, copies: undefined, deletedUpTo: retention?.deletedUpTo, hasEnded: own.length === 0, anchor: 'unread' };
 }
 
 /**

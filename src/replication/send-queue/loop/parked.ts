@@ -43,8 +43,8 @@ export interface Sighting<Data> {
   /** True if the reads include each batch that the segment had before them. */
   readonly hasEnded: boolean;
   /**
-   * The batch at `readUpTo`, whose absence can show a restore. If it is `deleted`, each earlier batch is gone too. It is `unread` only if
-   * no batch follows it.
+   * The batch at `readUpTo`, whose absence can show a restore. If it is `deleted`, each earlier batch is gone too. If it is `unread`, no copy
+   * has been passed.
    */
   readonly anchor: 'present' | 'deleted' | 'missing' | 'unread';
 }
@@ -145,19 +145,11 @@ export function withSent<Data>(
   return { ...record, progress, saved, confirmed: cursor, release: marked, copies: undefined };
 }
 
-/** Takes a sighting whose own batches are all confirmed. */
-export function withSighting<Data>(record: SegmentRecord, sighting: Sighting<Data>, time: ReleaseTime): SegmentRecord {
-  const { lasting, startAfter } = record.progress;
-  const isEarly =
-    record.deletesEarly === undefined && isAfter(sighting.deletedUpTo, later(lasting?.cursor, startAfter));
-  return withCopies(isEarly ? { ...record, deletesEarly: true } : record, sighting, time);
-}
-
 /**
- * Copies become deletable without a call of the destination, and without a save.
+ * Takes a sighting whose own batches are all confirmed. Copies become deletable without a call of the destination, and without a save.
  * But they too must outlast the lag of a replica, because a failover can give their positions to new batches.
  */
-function withCopies<Data>(record: SegmentRecord, sighting: Sighting<Data>, time: ReleaseTime): SegmentRecord {
+export function withCopies<Data>(record: SegmentRecord, sighting: Sighting<Data>, time: ReleaseTime): SegmentRecord {
   const { copies: before } = record;
   const upTo = sighting.copies?.upTo ?? before?.upTo;
   if (upTo === undefined || sighting.anchor === 'unread') return record;
@@ -194,9 +186,8 @@ export function withSaved(record: SegmentRecord, saved: Progress, lagMs: number)
  * True if a save would release batches, or would be the first sign that the topic has exchanged copies. An old cursor alone does no harm,
  * because the windows of the destination drop each repeat.
  */
-export function needsSave({ progress, saved, deletesEarly }: SegmentRecord, lagMs: number): boolean {
+export function needsSave({ progress, saved }: SegmentRecord, lagMs: number): boolean {
   if (saved === undefined) return false;
-  if (deletesEarly) return true;
   return (
     lagMs === 0 || saved.lasting !== progress.lasting || (saved.evidence.length === 0 && progress.evidence.length > 0)
   );

@@ -2,7 +2,7 @@
 import type { Journal, Kind, Variant } from './setup.js';
 
 export interface Quirks {
-  /** The kinds of change that it does not record. Default: copies and records. */
+  /** The kinds of change that it does not record. Default: records. */
   readonly ignores?: readonly Kind[];
   /** These kinds take their number when they begin. The token is the highest committed number. */
   readonly numbersEarly?: readonly Kind[];

@@ -15,8 +15,8 @@ import {
 } from '../../../../src/replication/index.js';
 import { MemoryStore } from '../../../replication/cluster/memory-store.js';
 
-/** A `creation` is that of a client, and `createTopic` that of the replication. `other` is a copy or a record. */
-export type Kind = 'write' | 'creation' | 'createTopic' | 'deletion' | 'generation' | 'layout' | 'other';
+/** A `creation` is that of a client, and `createTopic` that of the replication. `other` is a record. */
+export type Kind = 'write' | 'creation' | 'createTopic' | 'deletion' | 'generation' | 'layout' | 'copy' | 'other';
 
 /** The record of the changes of one store. */
 export interface Journal {
@@ -44,7 +44,7 @@ const KINDS: Partial<Record<keyof TopicWrites<unknown>, Kind>> = {
   deleteTopic: 'deletion',
   saveGeneration: 'generation',
   saveLayout: 'layout',
-  append: 'other',
+  append: 'copy',
   put: 'other',
 };
 
