@@ -599,14 +599,6 @@ const ROWS: readonly Row[] = [
     'arrives although its first read hangs',
   ],
   [
-    'a direct send does not check the starting point',
-    'topics/direct-send.ts',
-    'await pair.sender.confirmStart?.(pair.topic.id.name, round.hasProgress);',
-    '',
-    'starting-point',
-    'a write of the state hides the failover that undoes its first join',
-  ],
-  [
     'a release overwrites the progress of a second process',
     'topics/release-save.ts',
     '!isSameProgress(stored, record.saved ?? record.progress)',

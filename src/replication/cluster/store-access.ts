@@ -12,7 +12,7 @@ import type { ClusterStore, TopicReads, TopicWork } from './store.js';
 const TOPICS_AT_ONCE = 32;
 /** After this time, work that seems to hang gives up its slot, so that it cannot hold up all other work. */
 const PATIENCE_MS = 500;
-/** A transaction or a poll has several steps, so it may take so many times as long as other work. */
+/** A transaction has several steps, so it may take so many times as long as another call. */
 const MAX_STEPS = 8;
 /** After so long without the end of any work, the time of the last work says nothing about the store. */
 const SILENCE_MS = 3_000;
@@ -31,10 +31,11 @@ export interface LimitedStore<Data> extends ClusterStore<Data> {
   inOneSlot<Value>(work: (store: ClusterStore<Data>) => Promise<Value>): Promise<Value>;
 }
 
-type Work<Value> = () => Promise<Value> | Value;
+type Work<Value> = (slot: Slot) => Promise<Value> | Value;
 
 interface Slot {
-  readonly sinceMs: number;
+  /** Its start, or its last response of the store. */
+  sinceMs: number;
 }
 
 interface Waiting {
@@ -47,7 +48,7 @@ export class StoreAccess<Data> {
   readonly limit: number;
   readonly #running = new Set<Slot>();
   readonly #waiting = { urgent: new Fifo<Waiting>(), background: new Fifo<Waiting>() };
-  /** The longest of the slots that have just ended. Work that needs no store ends at once, and says nothing about its speed. */
+  /** The longest of the calls that have just ended. Work that needs no store ends at once, and says nothing about its speed. */
   #lastEnd = { atMs: 0, elapsedMs: 0 };
   #urgentInRow = 0;
 
@@ -66,8 +67,19 @@ export class StoreAccess<Data> {
   }
 
   /** All reads of `work` share one slot, so `work` must not ask for another. After the end of the replication, no work starts. */
-  read<Value>(name: string, urgency: Urgency, work: (topic: TopicReads<Data>) => Promise<Value>): Promise<Value> {
-    return this.run(urgency, () => work(this.store.topic(name)));
+  read<Value>(
+    name: string,
+    urgency: Urgency,
+    work: (topic: TopicReads<Data>, store: ClusterStore<Data>) => Promise<Value>,
+  ): Promise<Value> {
+    return this.#inSlot(urgency, (slot) => {
+      const step = async <Result>(call: () => Promise<Result>): Promise<Result> => {
+        const result = await call();
+        this.#takeResponse(slot);
+        return result;
+      };
+      return work(readsThrough(this.store.topic(name), step), this.store);
+    });
   }
 
   write<Value>(name: string, urgency: Urgency, work: TopicWork<Data, Value>): Promise<Value> {
@@ -86,11 +98,7 @@ export class StoreAccess<Data> {
 
   /** With a free slot, `work` starts at once. */
   run<Value>(urgency: Urgency, work: (store: ClusterStore<Data>) => Promise<Value> | Value): Promise<Value> {
-    return new Promise((resolve, reject) => {
-      const start = (): void => this.#occupy(() => work(this.store), resolve, reject);
-      this.#waiting[urgency].push({ sinceMs: this.clock.nowMs, start });
-      this.#startWork();
-    });
+    return this.#inSlot(urgency, () => work(this.store));
   }
 
   /** Resolves when the work that waits in this line now has started. */
@@ -108,7 +116,7 @@ export class StoreAccess<Data> {
     return {
       topicsAtOnce: this.limit,
       inOneSlot: (work) => this.run('background', work),
-      topic: (name) => this.#limitedReads(store.topic(name)),
+      topic: (name) => readsThrough(store.topic(name), (call) => this.run('background', call)),
       transaction: (name, work) => this.run('background', () => store.transaction(name, work)),
       listTopics: () => store.listTopics(),
       ...(listGenerations !== undefined && { listGenerations: () => listGenerations.call(store) }),
@@ -122,17 +130,12 @@ export class StoreAccess<Data> {
     this.#startWork();
   }
 
-  #limitedReads(topic: TopicReads<Data>): TopicReads<Data> {
-    checkFunctions('the topic of the store', topic, 'facts', 'read', 'get');
-    const { lastPosition } = topic;
-    return {
-      facts: () => this.run('background', () => topic.facts()),
-      read: (...values) => this.run('background', () => topic.read(...values)),
-      get: (key) => this.run('background', () => topic.get(key)),
-      ...(lastPosition !== undefined && {
-        lastPosition: (segmentId) => this.run('background', () => lastPosition.call(topic, segmentId)),
-      }),
-    };
+  #inSlot<Value>(urgency: Urgency, work: Work<Value>): Promise<Value> {
+    return new Promise((resolve, reject) => {
+      const start = (): void => this.#occupy(work, resolve, reject);
+      this.#waiting[urgency].push({ sinceMs: this.clock.nowMs, start });
+      this.#startWork();
+    });
   }
 
   /** A store that keeps answering, and takes as long for other work, is only slow, and more calls would make it slower. */
@@ -148,7 +151,7 @@ export class StoreAccess<Data> {
     const slot = { sinceMs: this.clock.nowMs };
     this.#running.add(slot);
     // A host that throws at once must not start the next work within this one.
-    Promise.try(work).then(
+    Promise.try(work, slot).then(
       (value) => {
         this.#free(slot);
         resolve(value);
@@ -161,12 +164,17 @@ export class StoreAccess<Data> {
   }
 
   #free(slot: Slot): void {
+    this.#takeResponse(slot);
+    this.#running.delete(slot);
+    this.#startWork();
+  }
+
+  #takeResponse(slot: Slot): void {
     const { nowMs } = this.clock;
     const isOutdated = nowMs - this.#lastEnd.atMs >= PATIENCE_MS / 2;
     const elapsedMs = nowMs - slot.sinceMs;
     if (isOutdated || elapsedMs >= this.#lastEnd.elapsedMs) this.#lastEnd = { atMs: nowMs, elapsedMs };
-    this.#running.delete(slot);
-    this.#startWork();
+    slot.sinceMs = nowMs;
   }
 
   #startWork(): void {
@@ -183,4 +191,20 @@ export class StoreAccess<Data> {
     this.#urgentInRow = isUrgentNext ? this.#urgentInRow + 1 : 0;
     return isUrgentNext ? urgent : background;
   }
+}
+
+/** Makes each read of a topic through `step`. */
+function readsThrough<Data>(
+  topic: TopicReads<Data>,
+  step: <Result>(call: () => Promise<Result>) => Promise<Result>,
+): TopicReads<Data> {
+  checkFunctions('the topic of the store', topic, 'facts', 'read', 'get');
+  const { lastPosition, backlog } = topic;
+  return {
+    facts: () => step(() => topic.facts()),
+    read: (...values) => step(() => topic.read(...values)),
+    get: (key) => step(() => topic.get(key)),
+    ...(lastPosition !== undefined && { lastPosition: (id) => step(() => lastPosition.call(topic, id)) }),
+    ...(backlog !== undefined && { backlog: (...values) => step(() => backlog.apply(topic, values)) }),
+  };
 }

@@ -132,6 +132,22 @@ describe('a write to a quiet topic', () => {
     expect(west.store.data('t')).toEqual(['first', 'old']);
   });
 
+  it('is confirmed, however soon after the confirmation of the last write its wake comes', async () => {
+    const { east, pass, settle } = await quietTopic();
+    for (let steps = 0; steps < 150; steps++) {
+      east.to('west').before = () => {
+        east.to('west').before = undefined;
+        void (async () => {
+          for (let i = 0; i < steps; i++) await undefined;
+          east.produce('t', 'next');
+        })();
+      };
+      await settle(east.replication.untilCopied(east.produce('t', 'a')));
+      await pass(0);
+      expect(east.statusOf('t', 'west')?.state).toBe('caughtUp');
+    }
+  });
+
   it('arrives although its first read hangs', async () => {
     const { east, west, pass } = await quietTopic();
     east.store.before = (call) => {

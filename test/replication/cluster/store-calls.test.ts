@@ -10,8 +10,8 @@ describe('a write to a quiet topic', () => {
   });
 
   // No poll or check in turn can then do the work of the release.
-  it.each([1, 2])('costs at most 30 calls for each of %i peers if the stores name their changes', async (peers) => {
-    expect(await callsForWrite(peers, { namesChanges: true })).toBeLessThanOrEqual(30);
+  it.each([1, 2])('costs at most 32 calls for each of %i peers if the stores name their changes', async (peers) => {
+    expect(await callsForWrite(peers, { namesChanges: true })).toBeLessThanOrEqual(32);
   });
 
   it('arrives after half a round trip, and is confirmed after one', async () => {

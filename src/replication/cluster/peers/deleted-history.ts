@@ -4,6 +4,7 @@
  */
 import { earliest, type SourcePosition } from '../../../modules/entry/index.js';
 import type { Segment } from '../../../modules/layout/index.js';
+import type { Outcome } from '../../../modules/tasks/index.js';
 import { inTransaction, layoutOf, ONE_BATCH, readFacts, readSegment } from '../records.js';
 import type { ClusterStore, TopicFacts, TopicReads } from '../store.js';
 import { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from '../topics/index.js';
@@ -72,9 +73,13 @@ export class DeletedHistory<Data> {
     if (this.#hungSteps >= MAX_HUNG_STEPS) return undefined;
     const { clock } = this.context;
     const place = { peer: this.peer, topic: name };
-    const outcome = await this.context.store.inOneSlot((store) =>
-      Promise.race([clock.call('the look at deleted batches', () => step(store), place), clock.sleep(STEP_MS)]),
-    );
+    const { promise, resolve } = Promise.withResolvers<Outcome<Value> | undefined>();
+    // A step that is given up keeps its slot, because the store still works on it.
+    void this.context.store.inOneSlot((store) => {
+      void clock.sleep(STEP_MS).then(() => resolve(undefined));
+      return clock.call('the look at deleted batches', () => step(store), place).then(resolve);
+    });
+    const outcome = await promise;
     this.#hungSteps = outcome === undefined ? this.#hungSteps + 1 : 0;
     const attempts = (this.#failures.get(name) ?? 0) + 1;
     this.#failures.delete(name);

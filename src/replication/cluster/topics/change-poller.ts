@@ -222,11 +222,12 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     const poll: Poll = { sinceMs: undefined, next: undefined };
     this.#running.set(name, poll);
     try {
-      await context.access.run(urgency, async (store) => {
+      await context.access.read(name, urgency, async (given, store) => {
         poll.sinceMs = clock.nowMs;
         this.#outOfTurn.delete(name);
         const change = this.#changed.get(name);
         const { reads, hasEnded } = await pollTopic(context, catalog, {
+          given,
           store,
           name,
           hasChanged: change !== undefined,

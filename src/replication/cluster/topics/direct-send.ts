@@ -80,17 +80,14 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
   /** Call it when the pair has this turn. */
   async run(): Promise<void> {
     const { pair } = this;
-    let isDone = false;
     try {
-      isDone = await this.#sendAll();
+      await this.#sendAll();
     } catch (cause) {
       if (this.#isOver) return;
       const report = pair.sender.context.clock.report('callFailed', 'sending has failed', { ...pair.place, cause });
       pair.failure = report.message;
     }
-    if (this.#isOver) return;
-    if (isDone) pair.park();
-    else pair.handOver();
+    if (!this.#isOver) pair.handOver();
   }
 
   /** Call it once a second. A loop overtakes a read that hangs, and goes on reading while a request is slow. */
@@ -120,20 +117,19 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     return { nowMs: clock.nowMs, lagMs: settings.maxReplicaLagMs };
   }
 
-  /** Each step here returns false, or undefined, if a loop is needed. */
-  async #sendAll(): Promise<boolean> {
+  /** Parks the pair, unless it needs a loop. Each step returns false, or undefined, in that case. */
+  async #sendAll(): Promise<void> {
     const { pair } = this;
     for (let rounds = 0; rounds < MAX_ROUNDS; rounds++) {
       const round = await this.#read((reads) => this.#look(reads));
-      if (round === undefined || this.#isOver) return false;
+      if (round === undefined || this.#isOver) return;
       // If a failover has removed its starting point, the peer would get the excluded history.
       await pair.sender.confirmStart?.(pair.topic.id.name, round.hasProgress);
-      if (this.#isOver || (isUncompared(pair.records) && !(await this.#compare([...round.sightings.keys()]))))
-        return false;
-      if (!(await this.#send(round))) return false;
-      if (pair.lag === undefined) return true;
+      if (this.#isOver || (isUncompared(pair.records) && !(await this.#compare([...round.sightings.keys()])))) return;
+      if (!(await this.#send(round))) return;
+      // No `await` may lie between this test and the end of the turn, or a call of `wake` would be lost.
+      if (pair.lag === undefined && !this.#isOver) return pair.park();
     }
-    return false;
   }
 
   /** The batches count only after a later read of the facts, which ends this turn in another generation or life. */

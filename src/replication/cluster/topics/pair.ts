@@ -342,6 +342,7 @@ export class Pair<Data, Message extends MessageHashes> {
 
   /** Ends the turn, which has no more work. */
   park(): void {
+    assert(!this.isSending || this.lag === undefined, 'a direct send ends only when no write waits');
     this.#endTurn(PARKED);
     this.#setAlarm();
     this.update();

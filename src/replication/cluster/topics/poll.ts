@@ -7,6 +7,7 @@ import { lookAt } from './look.js';
 import { saveReleases } from './release-save.js';
 
 interface PolledTopic<Data> {
+  readonly given: TopicReads<Data>;
   /** The poll has a slot of this store. */
   readonly store: ClusterStore<Data>;
   readonly name: string;
@@ -24,16 +25,14 @@ interface PollResult {
 export async function pollTopic<Data, Message extends MessageHashes>(
   context: Context<Data, Message>,
   catalog: Catalog<Data, Message>,
-  { store, name, hasChanged }: PolledTopic<Data>,
+  { given, store, name, hasChanged }: PolledTopic<Data>,
 ): Promise<PollResult> {
   const startMs = context.clock.elapsedMs;
-  const given = store.topic(name);
   const topic = await catalog.refresh(name, given);
   if (topic === undefined) return { reads: 0, hasEnded: true };
   let count = 0;
-  const { lastPosition } = given;
-  const reads: Omit<TopicReads<Data>, 'facts'> = {
-    ...(lastPosition !== undefined && { lastPosition: (segmentId) => lastPosition.call(given, segmentId) }),
+  const reads: TopicReads<Data> = {
+    ...given,
     read(...values) {
       count++;
       return given.read(...values);
