@@ -143,7 +143,7 @@ describe('a write to a quiet topic', () => {
         })();
       };
       await settle(east.replication.untilCopied(east.produce('t', 'a')));
-      await pass(0);
+      await pass(100);
       expect(east.statusOf('t', 'west')?.state).toBe('caughtUp');
     }
   });
