@@ -31,7 +31,7 @@ describe('the changes of the test store', () => {
     ['`deleteTopic`', (store) => deleteTopic(store, 'a'), ['a']],
     ['`saveGeneration`', (store) => store.transaction('a', async (topic) => topic.saveGeneration?.(3)), ['a']],
     ['`saveLayout`', (store) => store.transaction('a', async (topic) => topic.saveLayout?.(LAYOUT)), ['a']],
-    ['a copy', (store) => store.transaction('a', (topic) => topic.append(0, ['x'], 'west')), []],
+    ['a copy', (store) => store.transaction('a', (topic) => topic.append(0, ['x'], 'west')), ['a']],
     ['a record', (store) => store.transaction('a', (topic) => topic.put('key', 'text')), []],
   ])('after %s, each call with the same token names just the topics that it must', async (_, change, topics) => {
     const store = storeWithTopics();
