@@ -1,8 +1,6 @@
 /** Gives each topic an equal share of the bytes. A topic that has used less than its share comes before the backlogs. */
+import { BACKLOG_BYTES } from './options.js';
 import type { Slice, Work } from './work.js';
-
-/** A job of this size counts as a backlog. A topic with smaller jobs may get so many bytes ahead of the backlogs. */
-export const BACKLOG_BYTES = 64 * 1024;
 
 interface Entry<Data> {
   readonly work: Work<Data>;

@@ -1,5 +1,8 @@
 /** What a link needs from its owner. */
 
+/** A job of this size counts as a backlog. A topic with smaller jobs may get so many bytes ahead of the backlogs. */
+export const BACKLOG_BYTES = 64 * 1024;
+
 import type { CallFacts, Tasks } from '../../../modules/tasks/index.js';
 import type { Now, Receive } from '../options.js';
 import type { Greeting } from '../wire/index.js';

@@ -1,5 +1,5 @@
 /** The size of the next slice of a topic whose transactions are slow. It grows as long as their time does not come from their bytes. */
-import { BACKLOG_BYTES } from './fair-queue.js';
+import { BACKLOG_BYTES } from './options.js';
 
 /** If twice the bytes take this much longer, about half of the time comes from the bytes. */
 const MAX_SLOWDOWN = 1.5;

@@ -22,7 +22,7 @@ import {
   type Stored,
   type StoreJob,
 } from '../wire/index.js';
-import { BACKLOG_BYTES } from './fair-queue.js';
+import { BACKLOG_BYTES } from './options.js';
 import type { Flow, Slice, Work } from './work.js';
 
 export interface Copied {

@@ -30,6 +30,7 @@ export async function storeCopies<Data>(
     const facts = await readFacts(topic);
     const refusal = refusalOf(facts, job.generation);
     if (refusal !== undefined) return refusal;
+    checkFunctions('the topic of the store', topic, 'append', 'put');
     const layout = layoutOf(facts);
     const windows = new Map<string, DedupSnapshot | undefined>();
     for (const element of checked.bySegment) {
@@ -44,7 +45,6 @@ export async function storeCopies<Data>(
     let earlierLife: LifeCopy | undefined;
     for (const [segmentId, ofSegment] of batchesBySegment(newRunsOf(admission))) {
       const isFirstCopy = windows.get(windowKey(segmentId, producer)) === undefined;
-      checkFunctions('the topic of the store', topic, 'append');
       const append = () => topic.append(segmentId, ofSegment, origin);
       await (isFirstCopy ? checkMarked({ store, topic }, segmentId, now(), append) : append());
       if (!isFirstCopy || lifeIn(producer) === undefined) continue;

@@ -30,6 +30,8 @@ interface Poll {
   sinceMs: number | undefined;
   /** Set if a reason for a poll has come after its start. */
   next: Urgency | undefined;
+  /** The next turns wait only for such polls. Under load, some other poll is always under way. */
+  isInTurn?: true;
 }
 
 export class ChangePoller<Data, Message extends MessageHashes> {
@@ -117,7 +119,6 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     const { clock, isStoreBusy } = this.context;
     this.list.tick();
     this.#reportOverdue();
-    const isPolling = this.#isPolling;
     const isBusy = isStoreBusy();
     for (const name of this.#due) {
       if (isBusy) this.pollSoon(name);
@@ -125,7 +126,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     }
     this.#due.clear();
     const ticks = isBusy || this.catalog.names.size >= JOINED.fromTopics ? JOINED.ticks : 1;
-    if (clock.nowMs % (ticks * TICK_MS) !== 0 || isPolling) return;
+    if (clock.nowMs % (ticks * TICK_MS) !== 0 || this.#isPolling) return;
     const shares = isBusy ? 1 : ticks;
     const repaid = Math.min(this.#debt, shares);
     this.#debt = Math.min(MOST_DEBT, this.#debt - repaid);
@@ -143,11 +144,13 @@ export class ChangePoller<Data, Message extends MessageHashes> {
   #pollInTurn(name: string): void {
     this.#calls -= this.#callsFor(name);
     this.pollNow(name, 'background');
+    const poll = this.#running.get(name);
+    if (poll !== undefined) poll.isInTurn = true;
   }
 
   get #isPolling(): boolean {
     const { nowMs } = this.context.clock;
-    return this.#running.values().some(({ sinceMs = nowMs }) => nowMs - sinceMs < SECOND_MS);
+    return this.#running.values().some(({ isInTurn, sinceMs = nowMs }) => isInTurn && nowMs - sinceMs < SECOND_MS);
   }
 
   #turnsFor(calls: number): string[] {

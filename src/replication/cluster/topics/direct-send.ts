@@ -26,18 +26,42 @@ import { assert } from '../assert.js';
 import type { LinkDestination } from '../link/index.js';
 import { readFacts } from '../records.js';
 import type { TopicReads } from '../store.js';
-import type { Creation } from '../wire/index.js';
-import type { Span } from './lag.js';
+import type { Urgency } from '../store-access.js';
+import type { Creation, Refusal } from '../wire/index.js';
+import type { Lag, Span } from './lag.js';
 import { checkEarlierLife } from './lost-life.js';
-import type { Pair } from './pair.js';
 import { isUncompared, recordsToSend } from './pair-work.js';
 import { scan } from './scan.js';
-import { firstRecords, loadAllProgress } from './stored-progress.js';
+import type { PeerSide, TopicSide } from './sides.js';
+import { firstRecords, loadAllProgress, type ProgressOwner } from './stored-progress.js';
 
 /** A topic that gets further writes during so many round trips in a row needs a loop, which has several requests in flight. */
 const MAX_ROUNDS = 3;
 const READ_PATIENCE_MS = 5_000;
 const SECOND_MS = 1_000;
+
+/** A pair, as its direct send sees it. */
+interface SendingPair<Data, Message> {
+  readonly topic: TopicSide;
+  readonly sender: PeerSide<Data, Message>;
+  readonly place: { readonly topic: string; readonly peer: string };
+  readonly progressOwner: ProgressOwner;
+  readonly creation: Creation | undefined;
+  readonly turn: object | undefined;
+  readonly urgency: Urgency;
+  readonly lag: Lag | undefined;
+  records: readonly SegmentRecord[];
+  failure: string | undefined;
+  recordOf(segmentId: number): SegmentRecord | undefined;
+  change(record: SegmentRecord, changed: (record: SegmentRecord) => SegmentRecord): void;
+  takeStart(): void;
+  takeSent(): void;
+  takeSeen(atMs: number): void;
+  takeRefusal(refusal: Refusal): void;
+  handOver(): void;
+  park(): void;
+  update(): void;
+}
 
 /** The reads of one round. */
 interface Round<Data> {
@@ -64,7 +88,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     sinceMs: 0,
   };
 
-  constructor(private readonly pair: Pair<Data, Message>) {
+  constructor(private readonly pair: SendingPair<Data, Message>) {
     const { topic, sender, place } = pair;
     const { context } = sender;
     this.openedAtMs = context.clock.nowMs;
@@ -213,7 +237,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
 
   async #store(record: SegmentRecord, batches: readonly ReadBatch<Data>[]): Promise<boolean> {
     const { pair } = this;
-    const { context, loopParts, checker } = pair.sender;
+    const { context, loopParts } = pair.sender;
     const last = batches.at(-1);
     if (last === undefined) return true;
     pair.topic.takeBatch(record.segment.segmentId, last.position);
@@ -225,7 +249,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     const stored = batches.filter((_, i) => answers[i] === 'stored');
     loopParts.counts.verbatim.copies += stored.length;
     loopParts.counts.verbatim.bytes += sizesOf(stored).bytes;
-    checker.takeRecent(pair);
+    pair.takeSent();
     const shown = this.#shownCopies.get(request.producer);
     this.#shownCopies.delete(request.producer);
     if (shown !== undefined && !batches.some(({ position }) => isSameEntry(position, shown))) {

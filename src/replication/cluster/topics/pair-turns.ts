@@ -3,6 +3,7 @@ import type { MessageHashes } from '../../send-queue/index.js';
 import { URGENCIES, type Urgency } from '../store-access.js';
 import type { Context } from './context.js';
 import type { Pair } from './pair.js';
+import { takeAlarm } from './pair-rest.js';
 
 /** A loop needs some tens of kilobytes. Each kind of work has its own limit, so none can crowd out another. */
 const MAX_TURNS: Readonly<Record<Urgency, number>> = { urgent: 2_048, background: 512 };
@@ -96,7 +97,7 @@ export class PairTurns<Data, Message extends MessageHashes> {
     if (nowMs % SECOND_MS !== 0) return;
     for (const pair of this.#alarms.get(nowMs / SECOND_MS) ?? []) {
       this.#alarmOf.delete(pair);
-      pair.takeAlarm();
+      takeAlarm(pair);
     }
     this.#alarms.delete(nowMs / SECOND_MS);
     for (const pair of this.open) pair.turn?.inspect();

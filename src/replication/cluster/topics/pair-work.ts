@@ -29,11 +29,10 @@ export function recordsToSend(
   return isKnown && named.length <= MAX_SEGMENTS && active.every(isPlain) ? named : undefined;
 }
 
-/** When a parked pair needs a loop, a check of the peer, and a look at its topic. */
-export function dueTimesOf(
-  records: readonly SegmentRecord[],
-  lagMs: number,
-): Record<'loop' | 'check' | 'look', number> {
+/** When a pair without a loop needs a loop, a check of the peer, and a look at its topic. They are times of the ticks. */
+export type DueTimes = Record<'loop' | 'check' | 'look', number>;
+
+export function dueTimesOf(records: readonly SegmentRecord[], lagMs: number): DueTimes {
   const due = { loop: NEVER, check: NEVER, look: NEVER };
   for (const record of records) {
     if (record.state === 'starting' || record.state === 'waiting') continue;

@@ -2,7 +2,7 @@
 
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes, Segment } from '../../send-queue/index.js';
-import { type BatchBlockage, recordIn, type SegmentRecord, withCheck } from '../../send-queue/internal.js';
+import { type BatchBlockage, recordIn, type SegmentRecord } from '../../send-queue/internal.js';
 import { assert } from '../assert.js';
 import type { TopicPeerStatus } from '../peer-status.js';
 import { layoutOf } from '../records.js';
@@ -11,10 +11,9 @@ import { type Creation, creationOf, describeRefusal, type Refusal } from '../wir
 import { DirectSend } from './direct-send.js';
 import { type Drop, dropOf } from './drops.js';
 import { Lag, type Span } from './lag.js';
-import type { News } from './look.js';
 import { OpenLoop } from './open-loop.js';
 import { checkedStep, PARKED, type PairState, reliesOnRecords } from './pair-state.js';
-import { dueTimesOf, isFirstLayout, recordsToSend } from './pair-work.js';
+import { type DueTimes, dueTimesOf, isFirstLayout, recordsToSend } from './pair-work.js';
 import type { PeerSide, TopicSide } from './sides.js';
 import { firstRecords, type ProgressOwner } from './stored-progress.js';
 
@@ -152,6 +151,10 @@ export class Pair<Data, Message extends MessageHashes> {
     return this.isUnreadable ? 'starting' : 'caughtUp';
   }
 
+  get dueTimes(): DueTimes {
+    return dueTimesOf(this.records, this.sender.context.settings.maxReplicaLagMs);
+  }
+
   get blockages(): readonly BatchBlockage[] {
     return this.open?.loop.blockages ?? this.records.flatMap(({ troubles }) => troubles?.blockage ?? []);
   }
@@ -216,39 +219,6 @@ export class Pair<Data, Message extends MessageHashes> {
     else this.#ask('background', true);
   }
 
-  /** Takes the result of a look that has begun at `atMs`. */
-  takeNews(news: News | undefined, atMs: number): void {
-    if (news?.type === 'writes') for (const segmentId of news.segmentIds) this.wake(segmentId);
-    if (news?.type === 'unusual') this.stir();
-    const isCurrent = news?.type === 'quiet' && this.isParked && this.records === news.before;
-    if (isCurrent && news.records !== news.before) this.#takeRecords(news.records);
-    if (this.lag !== undefined) return;
-    // A look does not read the segments that wait.
-    const hasReadAll = this.records.every(({ state }) => state === 'copying' || state === 'drained');
-    if (news?.type === 'quiet' && hasReadAll) {
-      if (news.hasEnded) this.takeSeen(atMs);
-    } else if (!this.isRunning) this.takeWrite();
-  }
-
-  /** Takes a check of this epoch that has found all copies. `startMs` is a time of the ticks. */
-  takeCheck(startMs: number): void {
-    const lagMs = this.sender.context.settings.maxReplicaLagMs;
-    const checked = (record: SegmentRecord) => withCheck(record, { nowMs: startMs, lagMs });
-    if (this.#dueTimes.check <= startMs) this.#takeRecords(this.records.map(checked));
-    else this.#setAlarm();
-  }
-
-  takeAlarm(): void {
-    const { clock, polls } = this.sender.context;
-    const { loop, check, look } = this.#dueTimes;
-    assert(this.reliesOnRecords, 'only a pair that relies on its records has an alarm');
-    if (loop <= clock.nowMs) return this.stir();
-    if (check <= clock.nowMs) this.sender.checker.checkSoon(this);
-    if (look <= clock.nowMs) polls.pollInstead(this.topic.id.name);
-    const later = [loop, check, look].filter((atMs) => atMs > clock.nowMs);
-    this.sender.turns.setAlarm(this, Math.min(...later));
-  }
-
   takeSeen(atMs: number): void {
     this.#hasStarted = true;
     if (atMs >= this.lookedAtMs) this.isOld = false;
@@ -274,6 +244,11 @@ export class Pair<Data, Message extends MessageHashes> {
   takeStart(): void {
     this.#hasStarted = true;
     this.sender.checker.takeIntact(this);
+  }
+
+  /** The peer may have new copies, which a failover would remove first. */
+  takeSent(): void {
+    this.sender.checker.takeRecent(this);
   }
 
   /** A loop has found that the peer has lost copies. */
@@ -344,7 +319,7 @@ export class Pair<Data, Message extends MessageHashes> {
   park(): void {
     assert(!this.isSending || this.lag === undefined, 'a direct send ends only when no write waits');
     this.#endTurn(PARKED);
-    this.#setAlarm();
+    this.setAlarm();
     this.update();
   }
 
@@ -376,7 +351,19 @@ export class Pair<Data, Message extends MessageHashes> {
 
   /** Changes the present record of that segment. */
   change({ producer }: SegmentRecord, changed: (record: SegmentRecord) => SegmentRecord): void {
-    this.#takeRecords(this.records.map((record) => (record.producer === producer ? changed(record) : record)));
+    this.takeRecords(this.records.map((record) => (record.producer === producer ? changed(record) : record)));
+  }
+
+  /** Replaces the records while no loop has them. */
+  takeRecords(records: readonly SegmentRecord[]): void {
+    assert(this.open === undefined, 'only its loop changes the records of a pair that has one');
+    this.records = records;
+    this.setAlarm();
+    this.update();
+  }
+
+  setAlarm(): void {
+    if (this.reliesOnRecords) this.sender.turns.setAlarm(this, Math.min(...Object.values(this.dueTimes)));
   }
 
   close(): void {
@@ -397,10 +384,6 @@ export class Pair<Data, Message extends MessageHashes> {
     for (const watcher of this.watchers ?? []) watcher();
   }
 
-  get #dueTimes(): ReturnType<typeof dueTimesOf> {
-    return dueTimesOf(this.records, this.sender.context.settings.maxReplicaLagMs);
-  }
-
   get #mayStart(): boolean {
     return this.refusal === undefined && this.#holds === 0 && !this.isPaused;
   }
@@ -409,17 +392,6 @@ export class Pair<Data, Message extends MessageHashes> {
   #isBlockedFor(segmentId: number | undefined): boolean {
     const woken = this.records.filter(({ segment }) => segmentId === undefined || segment.segmentId === segmentId);
     return this.blockages.length > 0 && woken.length > 0 && woken.every(({ state }) => state !== 'copying');
-  }
-
-  #takeRecords(records: readonly SegmentRecord[]): void {
-    assert(this.open === undefined, 'only its loop changes the records of a pair that has one');
-    this.records = records;
-    this.#setAlarm();
-    this.update();
-  }
-
-  #setAlarm(): void {
-    if (this.reliesOnRecords) this.sender.turns.setAlarm(this, Math.min(...Object.values(this.#dueTimes)));
   }
 
   #enter(state: PairState<Data, Message>): void {
@@ -460,6 +432,6 @@ export class Pair<Data, Message extends MessageHashes> {
     turn.close();
     this.sender.turns.takeEnd(this);
     if (open !== undefined) this.sender.tally.takePins(this);
-    if (open?.hasFoundWrite) this.sender.checker.takeRecent(this);
+    if (open?.hasFoundWrite) this.takeSent();
   }
 }

@@ -4,6 +4,7 @@ import type { ClusterStore, TopicReads } from '../store.js';
 import type { Catalog } from './catalog.js';
 import type { Context } from './context.js';
 import { lookAt } from './look.js';
+import { takeNews } from './pair-rest.js';
 import { saveReleases } from './release-save.js';
 
 interface PolledTopic<Data> {
@@ -51,7 +52,7 @@ export async function pollTopic<Data, Message extends MessageHashes>(
   }
   // A failover often follows a failure.
   const news = await lookAt(context, { topic, reads }, polled, hasChanged || topic.isUnreadable);
-  for (const pair of polled) pair.takeNews(news.get(pair), startMs);
+  for (const [pair, ofPair] of news) takeNews(pair, ofPair, startMs);
   // A pair that sends has looked for its last batch itself. Under steady writes, no poll would find it at rest.
   const seen = topic.pairs.filter((pair) => pair.reliesOnRecords && (news.has(pair) || pair.isSending));
   await saveReleases(context, { name, reads, store }, seen);

@@ -1,6 +1,7 @@
 /** The progress of a segment for a peer, as a record of its topic. */
 
 import { producerKey, type SourcePosition } from '../../../modules/dedup-keys/index.js';
+import { checkFunctions } from '../../../modules/errors.js';
 import type { Segment, StoredProgress } from '../../send-queue/index.js';
 import {
   copiedLivesIn,
@@ -42,6 +43,7 @@ export function writeProgress<Data>(
   segment: Segment,
   progress: StoredProgress,
 ): Promise<unknown> {
+  checkFunctions('the topic of the store', topic, 'put');
   return topic.put(progressKey(segment.segmentId, peer), JSON.stringify({ ...progress, generation: facts.generation }));
 }
 

@@ -8,8 +8,26 @@ import { isSameProgress } from './progress-format.js';
 import { withInheritanceOf, withLasting } from './progress-merge.js';
 import type { SegmentRecord } from './segment-record.js';
 
+/** What the process knew of a segment before its sender. */
+export interface KnownSegment {
+  readonly record: SegmentRecord;
+  /** True if the layout, or a new life, has shown a restore since. The record then does not answer for the segment. */
+  readonly isBeforeRestore: boolean;
+}
+
+/** Returns `loaded` if nothing is new. */
+export function withKnown(
+  loaded: Progress,
+  { record, isBeforeRestore }: KnownSegment,
+  storeLife: string | undefined,
+): Progress {
+  if (!isBeforeRestore) return withLastLoop(withUnsaved(loaded, record), record);
+  const restored = withRestored(loaded, record);
+  return record.storeLife === storeLife ? restored : withLossesOfLastLife(restored, record);
+}
+
 /** Takes the progress that was made without a loop, unless a restore, a skip or a second process has changed the stored progress since. */
-export function withUnsaved(loaded: Progress, { progress, saved }: SegmentRecord): Progress {
+function withUnsaved(loaded: Progress, { progress, saved }: SegmentRecord): Progress {
   return saved !== undefined && isSameProgress(loaded, saved) ? progress : loaded;
 }
 
@@ -17,7 +35,7 @@ export function withUnsaved(loaded: Progress, { progress, saved }: SegmentRecord
  * Takes the record of the last loop. The host can have deleted the batches that this loop had released, and pruned the ancestors that it
  * had taken over. Without its skips, the destination would seem to have the skipped batches. Returns `loaded` if nothing is new.
  */
-export function withLastLoop(loaded: Progress, { progress }: SegmentRecord): Progress {
+function withLastLoop(loaded: Progress, { progress }: SegmentRecord): Progress {
   const released = progress.heals < loaded.heals ? loaded : withLasting(loaded, progress.lasting);
   return withDropsOf(withSkipsOf(withInheritanceOf(released, progress), progress), progress);
 }
@@ -26,13 +44,13 @@ export function withLastLoop(loaded: Progress, { progress }: SegmentRecord): Pro
  * Takes the record from before a restore that has changed the layout. That restore can also have removed released batches. Their release
  * does not return, because they would then look deleted, and a new batch at one of their positions would be dropped without a report.
  */
-export function withRestored(loaded: Progress, { progress, deletableUpTo }: SegmentRecord): Progress {
+function withRestored(loaded: Progress, { progress, deletableUpTo }: SegmentRecord): Progress {
   const explained = isAfter(deletableUpTo, loaded.undoneUpTo) ? { ...loaded, undoneUpTo: deletableUpTo } : loaded;
   return withSkipsOf(withInheritanceOf(explained, progress), progress);
 }
 
 /** Takes the record from the last life of the store. Its loop could not store these facts any more, or a failover has undone them. */
-export function withLossesOfLastLife(loaded: Progress, { progress }: SegmentRecord): Progress {
+function withLossesOfLastLife(loaded: Progress, { progress }: SegmentRecord): Progress {
   const lost = progress.lost === undefined ? loaded.lost : hullOf(loaded.lost, progress.lost);
   return withDropsOf(lost === loaded.lost ? loaded : { ...loaded, lost }, progress);
 }
