@@ -1,4 +1,4 @@
-/** What happens between a write that is sent without a loop, and the save of its progress. */
+/** The time between a write that is sent without a loop, and the save of its progress. */
 import { describe, expect, it } from 'vitest';
 import { hasReached } from '../../../src/modules/entry/index.js';
 import { nextPosition } from '../../../src/replication/index.js';

@@ -1,4 +1,4 @@
-/** What `replicateCluster` makes of each kind of link. A new constant of flow control needs a row here that fails without it. */
+/** The speed of `replicateCluster` on each kind of link. A new constant of flow control needs a row here that fails without it. */
 import { expect, it } from 'vitest';
 import { type Link, onLink } from './link-table.js';
 

@@ -112,7 +112,7 @@ describe('topicsAtOnce of a store', () => {
   });
 });
 
-it('a first join that waits behind the polls of many topics reports no earlier deletion as a loss', async () => {
+it('a first join that waits for the polls of many topics reports no earlier deletion as a loss', async () => {
   const { east, west, time, pass } = newStage(['east', 'west']);
   const names = topicsOn(east, 600);
   for (const name of names) {

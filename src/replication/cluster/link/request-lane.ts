@@ -25,7 +25,7 @@ import type { Slice, Work } from './work.js';
 /** A job that the peer was too busy for pauses for this part of the time that it has waited, and at least for one tick. */
 const BUSY_PAUSE_PART = 1 / 8;
 
-/** What the lanes of one link share. */
+/** The parts that the lanes of one link share. */
 interface LinkParts<Data> {
   readonly clock: LinkClock;
   readonly gate: Gate<Data>;

@@ -34,7 +34,7 @@ const NEXT_PHASES: Readonly<Record<Phase, readonly Phase[]>> = {
   ready: ['inDoubt'],
 };
 
-/** What failovers of the store have done to the join. */
+/** The effect of failovers of the store on the join. */
 type Damage =
   | 'none'
   /** The store has gone back to a time before the starts were fixed. A topic without a start can then be older than the join. */

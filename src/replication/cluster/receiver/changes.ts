@@ -1,4 +1,4 @@
-/** Tells a sender which topics have changed in this store. The receiver keeps no state for that, so any process can answer. */
+/** Returns the changed topics of this store to a sender. The receiver keeps no state for that, so any process can answer. */
 import { refuseArgument } from '../../../modules/errors.js';
 import { checkedChanges } from '../records.js';
 import type { ClusterStore } from '../store.js';

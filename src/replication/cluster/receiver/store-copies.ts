@@ -64,7 +64,7 @@ export async function storeCopies<Data>(
   });
 }
 
-/** A sender without a loop has not asked for the windows. The copy of a second store would be hidden by its own next copy. */
+/** A sender without a loop has not requested the windows. The copy of a second store would be hidden by its own next copy. */
 function unnamedCopyIn(
   { request: { producer }, runs: [run] }: StoreJob,
   windows: ReadonlyMap<string, DedupSnapshot | undefined>,

@@ -16,7 +16,7 @@ import type { Pair } from './pair.js';
 import { glance, type ScannedSegment, scan } from './scan.js';
 import type { Topic } from './topic.js';
 
-/** What a look has found for one pair. */
+/** The result of a look for one pair. */
 export type News =
   /** Only a loop can deal with it. */
   | { readonly type: 'unusual' }

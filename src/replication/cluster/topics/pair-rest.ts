@@ -1,4 +1,4 @@
-/** What a pair without a loop does with its alarm, and with the results of looks and checks. */
+/** Gives a pair without a loop its alarm, and the results of looks and checks. */
 import type { MessageHashes } from '../../send-queue/index.js';
 import { withCheck } from '../../send-queue/internal.js';
 import { assert } from '../assert.js';

@@ -1,4 +1,4 @@
-/** What a pair is doing. Each change of its state passes `checkedStep`. */
+/** The states of a pair. Each change of the state passes `checkedStep`. */
 import type { MessageHashes } from '../../send-queue/index.js';
 import { assert } from '../assert.js';
 import type { Urgency } from '../store-access.js';

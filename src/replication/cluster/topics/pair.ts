@@ -47,7 +47,7 @@ export class Pair<Data, Message extends MessageHashes> {
   refusal: string | undefined;
   /** The report, while calls for this pair fail. */
   failure: string | undefined;
-  /** Rises whenever the records may have gone back. A result that was asked for in an earlier epoch says nothing about them. */
+  /** Rises whenever the records may have gone back. A result that was requested in an earlier epoch says nothing about them. */
   epoch = 0;
   /** True while the list of changes stands for its looks. The pair is then `parked`, and has no lag. */
   followsList = false;

@@ -1,6 +1,6 @@
 /**
  * Decides what a segment can do without a loop: send a few batches that fit, pass copies from other clusters, and release batches. Each
- * function takes a record and facts. Whatever is unusual is left to a loop, which goes on from the record.
+ * function takes a record and facts. Each unusual case is left to a loop, which goes on from the record.
  */
 import { formatOffer } from '../../../modules/dedup-keys/index.js';
 import { hasReached, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
@@ -33,7 +33,7 @@ export interface ReleaseTime {
   readonly lagMs: number;
 }
 
-/** What some reads have found after `readUpTo` of a record. */
+/** The result of some reads after `readUpTo` of a record. */
 export interface Sighting<Data> {
   /** The batches of local producers. */
   readonly own: readonly ReadBatch<Data>[];

@@ -8,7 +8,7 @@ import { isSameProgress } from './progress-format.js';
 import { withInheritanceOf, withLasting } from './progress-merge.js';
 import type { SegmentRecord } from './segment-record.js';
 
-/** What the process knew of a segment before its sender. */
+/** The record that the process had of a segment before its sender. */
 export interface KnownSegment {
   readonly record: SegmentRecord;
   /** True if the layout, or a new life, has shown a restore since. The record then does not answer for the segment. */
