@@ -40,7 +40,7 @@ export interface Context<Data, Message> {
   readonly budget: RebatchBudget | undefined;
   readonly hooks: TopicHooks;
   readonly readHabit: ReadHabit;
-  readonly polls: Polls;
+  polls(): Polls;
   /** True while the store cannot keep up with the copies in either direction. Work that can wait must then leave it to them. */
   isStoreBusy(): boolean;
   /** A loop has found that the store of this cluster was restored. */

@@ -12,7 +12,7 @@ export function takeAlarm<Data, Message extends MessageHashes>(pair: Pair<Data, 
   assert(pair.reliesOnRecords, 'only a pair that relies on its records has an alarm');
   if (loop <= nowMs) return pair.stir();
   if (check <= nowMs) checker.checkSoon(pair);
-  if (look <= nowMs) context.polls.pollInstead(pair.topic.id.name);
+  if (look <= nowMs) context.polls().pollInstead(pair.topic.id.name);
   turns.setAlarm(pair, Math.min(...[loop, check, look].filter((atMs) => atMs > nowMs)));
 }
 

@@ -71,7 +71,7 @@ export class Pair<Data, Message extends MessageHashes> {
 
   /** The peer has each write from before this elapsed time. */
   get seenAtMs(): number {
-    return this.followsList ? Math.max(this.lookedAtMs, this.sender.context.polls.list.seenAtMs) : this.lookedAtMs;
+    return this.followsList ? Math.max(this.lookedAtMs, this.sender.context.polls().list.seenAtMs) : this.lookedAtMs;
   }
 
   get place(): { readonly topic: string; readonly peer: string } {
@@ -225,7 +225,7 @@ export class Pair<Data, Message extends MessageHashes> {
     if (atMs <= this.lookedAtMs || this.isClosed) return;
     this.lookedAtMs = atMs;
     this.sender.tally.take(this);
-    this.sender.context.polls.takeSeen(this.topic.id.name);
+    this.sender.context.polls().takeSeen(this.topic.id.name);
   }
 
   takeWrite(segmentId?: number, sinceMs: number = this.sender.context.clock.elapsedMs): Span {
@@ -379,7 +379,7 @@ export class Pair<Data, Message extends MessageHashes> {
     if (this.lag?.sinceMs === undefined) this.lag = undefined;
     const isAtRest = this.isParked && this.lag === undefined && this.#hasStarted && !this.isOld && !this.isUnreadable;
     if (this.followsList) this.lookedAtMs = this.seenAtMs;
-    this.followsList = isAtRest && this.sender.context.polls.isUnchanged(this.topic.id.name);
+    this.followsList = isAtRest && this.sender.context.polls().isUnchanged(this.topic.id.name);
     if (!this.isClosed) this.sender.tally.take(this);
     for (const watcher of this.watchers ?? []) watcher();
   }

@@ -45,7 +45,8 @@ export async function saveReleases<Data, Message extends MessageHashes>(
   }
   if (!due.some(isCurrent)) return;
 
-  const written = await inTransaction(store, name, async (writes) => {
+  // A store can keep the result of its last transaction, so the result must not refer to a pair.
+  const areWritten = await inTransaction(store, name, async (writes) => {
     const facts = await readFacts(writes);
     // In a new life, the cursor has not gone back with the log.
     const valid = due.filter(
@@ -57,11 +58,12 @@ export async function saveReleases<Data, Message extends MessageHashes>(
     for (const { pair, record } of valid) {
       await writeProgress(writes, pair.progressOwner, record.segment, formatProgress(record.producer, record.progress));
     }
-    return valid;
+    return due.map((save) => valid.includes(save));
   });
-  for (const save of due.filter(isCurrent)) {
+  for (const [i, save] of due.entries()) {
+    if (!isCurrent(save)) continue;
     const { pair, record } = save;
-    if (!written.includes(save)) pair.interrupt();
+    if (!areWritten[i]) pair.interrupt();
     else pair.change(record, (one) => withSaved(one, record.progress, lagMs));
   }
 }
