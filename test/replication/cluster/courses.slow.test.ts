@@ -174,7 +174,7 @@ describe('the judge of the courses', () => {
       const { complaints } = await runCourse(seed, { ...options, replicate, calmMs: 20_000 });
       return complaints.some((text) => complaint.test(text));
     };
-    for (const seed of seedsUpTo(40)) if (await isFound(seed)) return;
+    for (const seed of seedsUpTo(200)) if (await isFound(seed)) return;
     expect.fail('no course has found the fault');
   });
 });

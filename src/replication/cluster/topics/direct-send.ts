@@ -145,7 +145,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
   async #sendAll(): Promise<void> {
     const { pair } = this;
     for (let rounds = 0; rounds < MAX_ROUNDS; rounds++) {
-      const round = await this.#read((reads) => this.#look(reads));
+      const round = await this.#read((reads) => this.#look(reads).catch((cause) => this.#explain(reads, cause)));
       if (round === undefined || this.#isOver) return;
       // If a failover has removed its starting point, the peer would get the excluded history.
       await pair.sender.confirmStart?.(pair.topic.id.name, round.hasProgress);
@@ -177,11 +177,22 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
         return undefined;
       sightings.set(record, sighting);
     }
-    const facts = await readFacts(reads);
-    if (!this.#isOver) pair.topic.takeFacts(facts);
+    await this.#takeFacts(reads);
     return pair.topic.hasLayoutOf(all)
       ? { startMs, span, sightings, hasProgress: (stored?.size ?? all.length) === all.length }
       : undefined;
+  }
+
+  /** A read may fail because its topic is deleted. The facts then end this turn, so nothing is reported. */
+  async #explain(reads: TopicReads<Data>, cause: unknown): Promise<never> {
+    await this.#takeFacts(reads);
+    throw cause;
+  }
+
+  async #takeFacts(reads: TopicReads<Data>): Promise<void> {
+    const { pair } = this;
+    const facts = await readFacts(reads);
+    if (!this.#isOver) pair.topic.takeFacts(facts);
   }
 
   /** Gives the pair its first records, if the peer agrees with them. The peer creates the topic if it lacks it. */
