@@ -77,6 +77,7 @@ export type {
   TopicFacts,
   TopicId,
   TopicReads,
+  TopicShare,
   TopicWork,
   TopicWrites,
 } from './cluster/store.js';
