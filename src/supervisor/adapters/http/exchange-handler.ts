@@ -4,6 +4,7 @@
  */
 
 import { checkInteger, IsthmusError, isRecord, show } from '../../../modules/errors.js';
+import { bearerIdentity } from '../../../platform/http/index.js';
 import { callHost } from '../../../platform/index.js';
 import {
   answerRequests,
@@ -14,7 +15,6 @@ import {
   readExchangeRequests,
 } from '../../../replication/convergence/index.js';
 import type { CopyStore, ExchangeHandler } from '../../ports/index.js';
-import { bearerIdentity } from './bearer.js';
 import { consumedBody, parseJson, readLimited } from './body.js';
 import { CopyHandler } from './copy-handler.js';
 import { COPY_CONTENT_TYPE, readCopyCall } from './copy-messages.js';

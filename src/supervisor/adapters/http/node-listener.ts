@@ -4,13 +4,8 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { discardRest } from '../../../platform/http/index.js';
 import { consumedBody } from './body.js';
-
-/**
- * How long the server keeps reading and discarding a request body after an early response, in milliseconds. Then it closes the
- * connection.
- */
-const DISCARD_MS = 5_000;
 
 /**
  * Adapts a fetch-style handler to node:http, Express or Fastify. If a parser has read the request, the handler gets the bytes or
@@ -119,13 +114,4 @@ function parsedBodyOf({ body, headers }: IncomingMessage & { readonly body?: unk
     },
     { highWaterMark: 0 },
   );
-}
-
-/** Discards the rest of the request body. With unread bytes, the connection would be reset and the answer lost. */
-function discardRest(req: IncomingMessage): void {
-  if (req.complete && req.readableEnded) return;
-  const timer = setTimeout(() => req.destroy(), DISCARD_MS).unref();
-  req.on('close', () => clearTimeout(timer));
-  req.on('error', () => undefined);
-  req.resume();
 }

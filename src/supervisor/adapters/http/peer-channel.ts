@@ -4,6 +4,14 @@
  */
 
 import { checkInteger, IsthmusError, isError, isRecord, show } from '../../../modules/errors.js';
+import {
+  checkedAddress,
+  checkToken,
+  isPlainHttpAllowed,
+  MAX_REDIRECTS,
+  type PeerAddress,
+  redirectTarget,
+} from '../../../platform/http/index.js';
 import { detached, withoutSecrets, withSignals } from '../../../platform/index.js';
 import {
   type ExchangeRequest,
@@ -13,12 +21,9 @@ import {
   readExchangeResults,
 } from '../../../replication/convergence/index.js';
 import type { ExchangeReply, PeerChannel } from '../../ports/index.js';
-import { checkToken } from './bearer.js';
 import { parseJson, readLimited } from './body.js';
 import { destinationHeader } from './destination.js';
 import { CONTENT_TYPE, isCallErrorCode } from './messages.js';
-import { isPlainHttpAllowed, plainHttpRefusal } from './plain-http.js';
-import { isHost, type PeerAddress, redirectTarget } from './redirects.js';
 
 /** The address of another cluster's HTTP handler, and the token for it. */
 export interface HttpPeer {
@@ -53,7 +58,6 @@ interface Peer extends PeerAddress {
 
 /** The longest delay that `setTimeout` supports. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
-const MAX_REDIRECTS = 3;
 
 /** Longer error messages of a peer are truncated to this length, in UTF-16 units. */
 const MAX_MESSAGE_LENGTH = 1000;
@@ -242,21 +246,9 @@ export function describe(error: unknown): string {
 }
 
 export function checkedPeer(name: string, peer: HttpPeer, fetch: typeof globalThis.fetch | undefined): Peer {
-  const { url: address, allowedHosts = [] } = peer;
-  const refuse = (rule: string): never => {
-    throw new IsthmusError('invalidArgument', `peers.${name}.${rule}`);
-  };
-  // The error does not quote the URL, because a URL may contain a credential.
-  const url = URL.parse(address) ?? refuse('url is not an absolute URL');
-  if (url.protocol !== 'http:' && url.protocol !== 'https:')
-    refuse(`url is of scheme ${url.protocol}, not http: or https:`);
-  if (url.username !== '' || url.password !== '') refuse('url contains a credential; set `token` instead');
-  for (const host of allowedHosts) {
-    if (!isHost(host)) refuse(`allowedHosts has ${show(host)}: a host is a name or name:port`);
-  }
-  const token = checkToken(peer.token, `peers.${name}.token`);
+  const { allowedHosts = [] } = peer;
+  const where = `peers.${name}.`;
   const allowPlainHttp = isPlainHttpAllowed(peer.allowPlainHttp, fetch);
-  const refusal = plainHttpRefusal(url, allowPlainHttp);
-  if (refusal !== undefined) refuse(`url: ${refusal}`);
-  return { name, url, token, allowedHosts: [...allowedHosts], allowPlainHttp };
+  const address = checkedAddress(where, peer.url, allowedHosts, allowPlainHttp);
+  return { name, token: checkToken(peer.token, `${where}token`), ...address };
 }

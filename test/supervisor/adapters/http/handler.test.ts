@@ -283,7 +283,7 @@ describe('HTTP exchange handler: credentials', () => {
     const compare = vi.fn(crypto.timingSafeEqual);
     vi.doMock('node:crypto', () => ({ ...crypto, timingSafeEqual: compare }));
     vi.resetModules();
-    const { bearerIdentity } = await import('../../../../src/supervisor/adapters/http/bearer.js');
+    const { bearerIdentity } = await import('../../../../src/platform/http/bearer.js');
     vi.doUnmock('node:crypto');
     const identify = bearerIdentity({ a: [TOKEN, 'next'], c: OTHER });
     for (const [presented, caller] of [[TOKEN, 'a'], ['next', 'a'], ['x'], ['x'.repeat(5000)], ['']]) {

@@ -4,6 +4,8 @@
  */
 import { plainHttpRefusal } from './plain-http.js';
 
+export const MAX_REDIRECTS = 3;
+
 export interface PeerAddress {
   readonly url: URL;
   /** Additional hosts to which a peer cluster may redirect HTTP requests, as `name` or `name:port`. */

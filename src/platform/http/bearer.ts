@@ -3,7 +3,7 @@
  */
 
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { IsthmusError } from '../../../modules/errors.js';
+import { IsthmusError } from '../../modules/errors.js';
 
 const TOKEN = /^[A-Za-z0-9\-._~+/]+=*$/;
 const AUTHORIZATION = /^bearer +([^ ]+)$/i;
