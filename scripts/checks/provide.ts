@@ -53,6 +53,13 @@ const TOOLS = {
       debianPackage: 'nats-server',
     },
   ],
+  nginx: [
+    {
+      what: 'nginx',
+      isThere: () => runs('nginx', '-v') || runs('/usr/sbin/nginx', '-v'),
+      debianPackage: 'nginx-light',
+    },
+  ],
   redis: [{ what: 'Redis or Valkey', isThere: () => findServer() !== undefined, debianPackage: 'redis-server' }],
   prometheus: [program('prometheus', 'prometheus'), program('promtool', 'prometheus')],
   haproxy: [

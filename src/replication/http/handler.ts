@@ -31,11 +31,6 @@ class HttpRefusal extends Error {
 /**
  * Returns a listener for node:http, node:https, Express or Fastify, which gives the requests of `httpPeer` to `receive`. It reads a body
  * only from a known cluster, and refuses a request under the name of another one. Throws `invalidArgument` for a missing token.
- *
- * @example
- * ```ts
- * createServer({ cert, key }, httpHandler(replication.receive, { tokens: { west: process.env.WEST_TOKEN } })).listen(8443);
- * ```
  */
 export function httpHandler(
   receive: Receive<Uint8Array>,
