@@ -46,6 +46,10 @@ export interface ClusterSettings extends Limits {
 export function checkStore<Data>(store: ClusterStore<Data>): void {
   checkHostObject('store', store, ['listTopics', 'topic', 'transaction', 'loadState', 'saveState']);
   checkOptionalMembers(store);
+  if (store.share !== undefined && store.replaceState === undefined) {
+    const rule = "a function if the store has share, because the nodes would otherwise undo each other's changes";
+    refuseArgument('store.replaceState', store.replaceState, rule);
+  }
 }
 
 export function settingsOf<Data, Message>(options: ReplicateClusterOptions<Data, Message>): ClusterSettings {
@@ -97,9 +101,11 @@ export function checkReceiver<Data>(store: ClusterStore<Data>, options: Receiver
   checkFunction('options.now', options.now);
 }
 
-function checkOptionalMembers<Data>({ changes, topicsAtOnce }: ClusterStore<Data>): void {
-  if (changes !== undefined) checkFunction('store.changes', changes);
-  if (topicsAtOnce !== undefined) checkInteger('store.topicsAtOnce', topicsAtOnce, 1);
+function checkOptionalMembers<Data>(store: ClusterStore<Data>): void {
+  for (const name of ['changes', 'watch', 'share', 'replaceState'] as const) {
+    if (store[name] !== undefined) checkFunction(`store.${name}`, store[name]);
+  }
+  if (store.topicsAtOnce !== undefined) checkInteger('store.topicsAtOnce', store.topicsAtOnce, 1);
 }
 
 function checkClusterName(label: string, name: string, owner: string): void {

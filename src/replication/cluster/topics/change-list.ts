@@ -19,6 +19,7 @@ export class ChangeList {
   #last: { readonly token: string; readonly atMs: number } | undefined;
   /** Undefined while the list does not count. It is a time of the ticks. */
   #answeredAtMs: number | undefined;
+  #isWanted = false;
 
   /** `onChanged` gets undefined if any topic can have changed. It is called before `seenAtMs` advances. */
   constructor(
@@ -55,11 +56,17 @@ export class ChangeList {
     return this.#call?.failure;
   }
 
+  /** Asks at the next tick. */
+  askSoon(): void {
+    this.#isWanted = true;
+  }
+
   /** Call it at the start, and at each tick. */
   tick(): void {
     const { nowMs } = this.clock;
     this.#call?.poll();
-    if (nowMs % ASK_EVERY_MS === 0) this.#call?.refresh();
+    if (this.#isWanted || nowMs % ASK_EVERY_MS === 0) this.#call?.refresh();
+    this.#isWanted = false;
     if (nowMs - (this.#answeredAtMs ?? nowMs) < PATIENCE_MS) return;
     this.#answeredAtMs = undefined;
     this.onChanged(undefined);

@@ -174,7 +174,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     const { catalog } = this;
     for (const name of names ?? catalog.names) {
       if (!catalog.names.has(name)) {
-        catalog.listSoon();
+        catalog.takeUnknown(name);
         continue;
       }
       const isNew = !this.#changed.has(name);

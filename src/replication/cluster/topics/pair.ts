@@ -196,7 +196,7 @@ export class Pair<Data, Message extends MessageHashes> {
       sender.checker.takeNamed(this);
       return this.park();
     }
-    this.takeWrite(undefined, this.isOld ? this.sender.waitsSinceMs : undefined);
+    this.takeWrite(undefined, this.isOld ? Math.max(sender.waitsSinceMs, this.lookedAtMs) : undefined);
     this.#ask(this.isOld ? 'background' : 'urgent', false);
     this.takeLayout();
   }

@@ -165,7 +165,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   /** A topic without an arrival was known before this sender. */
   add(topic: Topic<Data, Message>, arrival?: Arrival, isReceived = false): void {
     const isOld = arrival?.isOld ?? true;
-    const seenAtMs = arrival?.isOld === false ? arrival.seenAtMs(this.name) : (this.peer.seenAtMs ?? this.waitsSinceMs);
+    const seenAtMs = arrival?.seenAtMs(this.name) ?? this.peer.seenAtMs ?? this.waitsSinceMs;
     const pair = new Pair(topic, this, isOld, seenAtMs);
     topic.pairs = topic.pairs.concat(pair);
     this.pairs.add(pair);
