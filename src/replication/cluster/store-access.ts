@@ -112,7 +112,7 @@ export class StoreAccess<Data> {
   /** A store whose calls for topics each take a slot in the background. */
   inBackground(): LimitedStore<Data> {
     const { store } = this;
-    const { listGenerations } = store;
+    const { listGenerations, replaceState } = store;
     return {
       topicsAtOnce: this.limit,
       inOneSlot: (work) => this.run('background', work),
@@ -122,6 +122,7 @@ export class StoreAccess<Data> {
       ...(listGenerations !== undefined && { listGenerations: () => listGenerations.call(store) }),
       loadState: () => store.loadState(),
       saveState: (text) => store.saveState(text),
+      ...(replaceState !== undefined && { replaceState: replaceState.bind(store) }),
     };
   }
 

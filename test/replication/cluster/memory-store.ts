@@ -187,9 +187,12 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   }
 
   listTopics(): Promise<readonly string[]> {
-    return this.#call('listTopics', undefined, () => {
-      return [...this.#topics.keys()].filter((name) => this.#topics.get(name)?.exists && !this.unlisted.has(name));
-    });
+    return this.#call('listTopics', undefined, () => this.names());
+  }
+
+  /** The result of `listTopics`, without a counted call. */
+  names(): string[] {
+    return [...this.#topics.keys()].filter((name) => this.#topics.get(name)?.exists && !this.unlisted.has(name));
   }
 
   loadState(): Promise<string | undefined> {
@@ -200,6 +203,16 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
     return this.#call('saveState', undefined, () => {
       this.state = text;
     });
+  }
+
+  /** Serves as `replaceState`. A failure of its step `committed` is a lost response. */
+  async compareAndSetState(previous: string | undefined, text: string): Promise<boolean> {
+    const isReplaced = await this.#call('replaceState', undefined, () => {
+      if (this.state !== previous) return false;
+      this.state = text;
+      return true;
+    });
+    return this.#call('committed', undefined, () => isReplaced);
   }
 
   topic(name: string): TopicReads<Data> {

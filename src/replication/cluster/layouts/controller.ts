@@ -12,14 +12,13 @@ import {
   type ExchangeResult,
   type ManualOperation,
 } from '../../convergence/index.js';
-import { readFacts } from '../records.js';
 import type { TopicId, TopicWrites } from '../store.js';
 import { hasMarks } from './decisions.js';
 import { type Difference, Differences } from './differences.js';
 import { type ExchangeOutcome, type Exchanges, fixedLayout } from './exchanges.js';
 import type { LayoutsOptions } from './options.js';
 import type { StoreCalls } from './store-calls.js';
-import { Conflict, putRecord, readStored, type Stored } from './stored.js';
+import { Conflict, putRecord, readChangeable, readStored, type Stored } from './stored.js';
 import { type Push, Term, type TermEvent, type TermOwner } from './term.js';
 
 /** How often a request is tried, if other changes of the layout keep coming first. */
@@ -173,6 +172,10 @@ export class Controller implements TermOwner {
 
   /** Follows the store and the list of peers. Without a term, it begins one if that is wanted, or if a merge has been requested. */
   async #refresh(isWanted: boolean): Promise<Term | undefined> {
+    if (!this.shared.options.isOwn(this.name)) {
+      this.#running = undefined;
+      return undefined;
+    }
     const term = this.#running?.term;
     if (term === undefined && isWanted) return this.#beginTerm();
     const stored = await this.shared.calls.read(this.name, readStored);
@@ -211,9 +214,8 @@ export class Controller implements TermOwner {
 
   /** The time keeps the term rising after a restore. The requests in memory survive a restore too. */
   async #raiseTerm(topic: TopicWrites<unknown>, lowestTerm: number): Promise<Stored | 'missing' | 'fixed'> {
-    const stored = await readStored(topic);
-    if (stored === undefined) return (await readFacts(topic)).exists ? 'fixed' : 'missing';
-    if (topic.saveLayout === undefined) return 'fixed';
+    const stored = await readChangeable(topic);
+    if (stored === 'missing' || stored === 'fixed') return stored;
     const last = this.#running?.term;
     const remembered = last?.topic.generation === stored.generation ? last.state.manualMarks : NO_MARKS;
     const term = Math.max(Math.floor(this.shared.options.now()), stored.term + 1, (last?.number ?? 0) + 1, lowestTerm);

@@ -12,6 +12,7 @@ import type { TopicId } from '../store.js';
 import type { Described } from '../wire/index.js';
 import { Controller, type Surroundings } from './controller.js';
 import { Exchanges } from './exchanges.js';
+import { answerAsGuest } from './guest.js';
 import type { LayoutsOptions } from './options.js';
 import { prune } from './prune.js';
 import { storeCallsOf } from './store-calls.js';
@@ -65,13 +66,17 @@ export class Layouts {
   }
 
   onExchange(topic: TopicId, state: PeerState, from: string): Promise<ExchangeResult> {
-    return this.options.clock.untilEnd(this.#controllerOf(topic.name).answer(topic, state, from));
+    const { clock, isOwn } = this.options;
+    if (!isOwn(topic.name)) return clock.untilEnd(answerAsGuest(this.#shared, topic, state, from));
+    return clock.untilEnd(this.#controllerOf(topic.name).answer(topic, state, from));
   }
 
   async changeLayout(name: string, operation: ManualOperation): Promise<void> {
     checkName(name);
     checkOperation(operation);
-    await this.options.clock.untilEnd(this.#controllerOf(name).operate(operation));
+    const { clock, isOwn, checkOwner } = this.options;
+    if (!isOwn(name)) await clock.untilEnd(this.#shared.ready.then(() => checkOwner(name)));
+    await clock.untilEnd(this.#controllerOf(name).operate(operation));
   }
 
   async pruneSegments(name: string, isConsumed: IsConsumed): Promise<readonly number[]> {

@@ -38,4 +38,8 @@ export interface LayoutsOptions {
   isDrained(topic: TopicId, segment: Segment): boolean;
   /** Called after a new layout has been stored. */
   onChanged(name: string): void;
+  /** False if the store has several nodes, and the topic is not known to be in the share of this node. Only the owner runs a controller. */
+  isOwn(topic: string): boolean;
+  /** Rejects with the name of the owner if a new list shows that another node sends the topic. */
+  checkOwner(topic: string): Promise<void>;
 }

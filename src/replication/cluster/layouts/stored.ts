@@ -33,6 +33,13 @@ export async function readStored(topic: TopicReads<unknown>): Promise<Stored | u
   return { generation, layout, term, coldMarks };
 }
 
+/** Like `readStored`, but says why the layout cannot change. */
+export async function readChangeable(topic: TopicWrites<unknown>): Promise<Stored | 'missing' | 'fixed'> {
+  const stored = await readStored(topic);
+  if (stored === undefined) return (await readFacts(topic)).exists ? 'fixed' : 'missing';
+  return topic.saveLayout === undefined ? 'fixed' : stored;
+}
+
 export function putRecord(topic: TopicWrites<unknown>, { generation, term, coldMarks }: Stored): Promise<unknown> {
   checkFunctions('the topic of the store', topic, 'put');
   return topic.put(KEY, JSON.stringify({ version: VERSION, generation, term, coldMarks }));

@@ -1,6 +1,6 @@
 /**
  * Reports to the replication each sender whose requests reach only a process with `createReceiver`. That process adds a note to the record
- * of the cluster, and the replication takes the note at its next read. The store has no lock for the record, so a note can overwrite a write
+ * of the cluster, and the replication takes the note at its next read. Without `replaceState`, a note can overwrite a write
  * of the replication. A note keeps the revision, so the replication notices that, and repeats its write.
  */
 import { RECHECK_MS, REFRESH_MS } from '../intervals.js';
@@ -20,7 +20,7 @@ export class SenderNotes {
   readonly #checks = new Map<string, Check>();
 
   constructor(
-    private readonly store: Pick<ClusterStore<unknown>, 'loadState' | 'saveState'>,
+    private readonly store: Pick<ClusterStore<unknown>, 'loadState' | 'saveState' | 'replaceState'>,
     private readonly options: ReceiverOptions,
   ) {}
 
@@ -44,7 +44,10 @@ export class SenderNotes {
     if (typeof text !== 'string' || state === undefined) return;
     if (!needsRecord(state, sender, check.isBack)) check.pauseMs = RECHECK_MS;
     else if (!state.notes.includes(sender) && state.notes.length < MAX_NAMES && this.#ageOf(check) < REFRESH_MS) {
-      await this.store.saveState(withNotes(text, [...state.notes, sender]));
+      const noted = withNotes(text, [...state.notes, sender]);
+      if (this.store.replaceState === undefined) await this.store.saveState(noted);
+      // After a conflict, the next request tries again.
+      else if (!(await this.store.replaceState(text, noted))) check.pauseMs = 0;
     }
   }
 

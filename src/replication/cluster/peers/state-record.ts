@@ -1,12 +1,15 @@
 /** Reads and writes the record of the cluster: one call at a time, in the order of the changes, and until it succeeds. */
-import { messageOf } from '../../../modules/errors.js';
+import { messageOf, refuseArgument } from '../../../modules/errors.js';
 import { OVERDUE_MS } from '../../../modules/tasks/index.js';
 import type { PeersContext } from './context.js';
 import {
   asNextWrite,
+  asReplacement,
+  buildsOn,
   type ClusterState,
   emptyState,
   fateOf,
+  fateWithReplace,
   formatState,
   parseState,
   withSender,
@@ -29,6 +32,11 @@ interface Update {
   readonly change: Change;
   resolve(state: ClusterState): void;
   reject(error: unknown): void;
+}
+
+interface Loaded {
+  readonly text: string | undefined;
+  readonly stored: ClusterState | undefined;
 }
 
 export class StateRecord<Data> {
@@ -85,33 +93,65 @@ export class StateRecord<Data> {
   }
 
   async #apply(updates: readonly Update[]): Promise<void> {
-    const stored = await this.#insist('loadState', () => this.#load());
-    let state = this.#newerOf(stored);
-    for (const sender of stored?.notes ?? []) state = withSender(state, sender, this.context.settings.now());
-    for (const { change, reject } of updates) {
-      try {
-        state = change(state);
-      } catch (error) {
-        reject(error);
-      }
-    }
-    if (state !== stored) {
-      const writer = writerOf(this.#firstWrite) ?? `${state.revision}-${this.context.settings.now()}`;
-      state = asNextWrite(state, stored, writer);
-      const text = formatState(state);
-      await this.#insist('saveState', () => this.context.store.saveState(text));
-      this.#firstWrite ??= state;
-    }
+    const state = await this.#store(new Set(updates));
     this.#known = state;
     this.#isRefused = false;
     this.listener.onChange();
     for (const { resolve } of updates) resolve(state);
   }
 
-  async #load(): Promise<ClusterState | undefined> {
-    const text = await this.context.store.loadState();
+  /** Returns the stored state with these updates. After a conflict with another node, it applies them to that node's record. */
+  async #store(updates: Set<Update>): Promise<ClusterState> {
+    const { store, settings, clock } = this.context;
+    let attempt: ClusterState | undefined;
+    for (let conflicts = 0; ; conflicts++) {
+      const { text, stored } = await this.#insist('loadState', () => this.#load());
+      // The response was lost, and the repeated call has found its own write.
+      if (attempt !== undefined && buildsOn(stored, attempt)) return attempt;
+      const state = this.#changed(stored, updates);
+      if (state === stored) return state;
+      if (store.replaceState === undefined) return this.#save(state, stored);
+      attempt = asReplacement(state, stored, settings.now());
+      if (await this.#replace(text, formatState(attempt))) return attempt;
+      if (conflicts > 0) await clock.backOff(conflicts);
+    }
+  }
+
+  /** Rejects and removes each update that throws. */
+  #changed(stored: ClusterState | undefined, updates: Set<Update>): ClusterState {
+    let state = this.#newerOf(stored);
+    for (const sender of stored?.notes ?? []) state = withSender(state, sender, this.context.settings.now());
+    for (const update of updates) {
+      try {
+        state = update.change(state);
+      } catch (error) {
+        updates.delete(update);
+        update.reject(error);
+      }
+    }
+    return state;
+  }
+
+  async #save(changed: ClusterState, stored: ClusterState | undefined): Promise<ClusterState> {
+    const writer = writerOf(this.#firstWrite) ?? `${changed.revision}-${this.context.settings.now()}`;
+    const state = asNextWrite(changed, stored, writer);
+    const text = formatState(state);
+    await this.#insist('saveState', () => this.context.store.saveState(text));
+    this.#firstWrite ??= state;
+    return state;
+  }
+
+  #replace(previous: string | undefined, text: string): Promise<boolean> {
+    return this.#insist('replaceState', async () => {
+      const result = await this.context.store.replaceState?.(previous, text);
+      return typeof result === 'boolean' ? result : refuseArgument('its result', result, 'true or false');
+    });
+  }
+
+  async #load(): Promise<Loaded> {
+    const text = (await this.context.store.loadState()) ?? undefined;
     try {
-      return parseState(text, this.context.settings.cluster);
+      return { text, stored: parseState(text, this.context.settings.cluster) };
     } catch (error) {
       this.#isRefused = true;
       this.listener.onChange();
@@ -122,7 +162,8 @@ export class StateRecord<Data> {
   #newerOf(stored: ClusterState | undefined): ClusterState {
     const known = this.#known;
     if (known === undefined) return stored ?? emptyState(this.context.settings.cluster);
-    const fate = fateOf(known, stored, this.#firstWrite);
+    const canReplace = this.context.store.replaceState !== undefined;
+    const fate = canReplace ? fateWithReplace(known, stored) : fateOf(known, stored, this.#firstWrite);
     this.#rollbacks = fate === 'kept' ? 0 : this.#rollbacks + 1;
     if (fate === 'kept') return stored ?? known;
     if (fate === 'undone') {

@@ -1,10 +1,11 @@
 /** The one record of a cluster, with its name and its peers: its stored form, and its changes. */
 import { checkInteger, checkVersion, IsthmusError, isRecord, messageOf, show } from '../../../modules/errors.js';
+import { hashKey } from '../../../modules/ring/index.js';
 
 const VERSION = 1;
 /** Limits the senders, and the paused topics of each peer. The record must stay small, because each change writes all of it. */
 export const MAX_NAMES = 1_000;
-/** Only so many processes can write the record at one time without undoing each other's changes. */
+/** Without `replaceState`, only so many processes can write the record at one time without undoing each other's changes. */
 const MAX_WRITERS = 8;
 const NAME = 'the record of loadState';
 
@@ -39,7 +40,10 @@ export interface ClusterState {
   readonly cluster: string;
   /** Rises with each write, so that a process notices when a failover of the store has undone one. */
   readonly revision: number;
-  /** The ids of the last processes that have written the record, so that each notices a write that knows nothing of its own. */
+  /**
+   * The ids of the last processes that have written the record, so that each notices a write that knows nothing of its own. With
+   * `replaceState`, each write has an id of its own.
+   */
   readonly writers: readonly string[];
   readonly peers: readonly Member[];
   /** The names that were removed, and have not joined again. */
@@ -58,6 +62,18 @@ export function asNextWrite(state: ClusterState, stored: ClusterState | undefine
   const others = new Set([...state.writers, ...(stored?.writers ?? [])].filter((one) => one !== writer));
   const revision = Math.max(state.revision, stored?.revision ?? 0) + 1;
   return { ...state, revision, writers: [...others, writer].slice(-MAX_WRITERS) };
+}
+
+/** Like `asNextWrite`, for `replaceState`. Two nodes get the same id only for the same write in the same millisecond. */
+export function asReplacement(state: ClusterState, stored: ClusterState | undefined, nowMs: number): ClusterState {
+  const writers = [...(stored?.writers ?? []), ...state.writers];
+  return asNextWrite({ ...state, writers }, stored, `${nowMs}-${hashKey(formatState(state))}`);
+}
+
+/** True if `stored` is this write of `replaceState`, or one of the next few writes that build on it. */
+export function buildsOn(stored: ClusterState | undefined, write: ClusterState): boolean {
+  const id = writerOf(write);
+  return stored !== undefined && stored.revision >= write.revision && (id === undefined || stored.writers.includes(id));
 }
 
 /** The id of the process that has written this state. */
@@ -170,6 +186,12 @@ export function fateOf(
   if (stored.revision >= known.revision) return 'kept';
   // A note has the revision of the record that its process has read.
   return stored.notes.length > 0 ? 'overwritten' : 'undone';
+}
+
+/** Like `fateOf`, for `replaceState`, with which only a failover can undo a write. After many writes, nothing proves one. */
+export function fateWithReplace(known: ClusterState, stored: ClusterState | undefined): 'kept' | 'undone' {
+  const isTooOld = stored !== undefined && stored.revision - known.revision >= MAX_WRITERS;
+  return isTooOld || buildsOn(stored, known) ? 'kept' : 'undone';
 }
 
 /** True if `stored` is no older than the first write of a process, and does not build on it. */

@@ -15,7 +15,7 @@ export interface TopicHooks {
   /** How far the receiver of this process is behind with the jobs of its peers. */
   receiverDelayMs(): number;
   onLoss(peer: string): void;
-  /** A topic is new, or a read has shown another layout. Reads can overtake each other. */
+  /** A topic is new, has come into the share of this node, or a read has shown another layout. Reads can overtake each other. */
   onTopic(topic: TopicId, layout: Layout | undefined): void;
   onGone(topic: TopicId): void;
   onDescribed(topic: TopicId, layout: Layout | undefined, peer: string, described: Described): void;

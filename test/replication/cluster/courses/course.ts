@@ -30,13 +30,15 @@ export interface CourseOptions {
   /** It can also shorten the wait for a healing that cannot come. */
   readonly calmMs?: number;
   readonly without?: readonly Switch[];
+  /** With true, each cluster has two nodes, which hand topics over, stop, and are killed. */
+  readonly hasNodes?: boolean;
   /** An event that this course must have, although most courses lack it. */
   readonly always?: 'clone' | 'quietTime';
 }
 
 export async function runCourse(seed: number, options: CourseOptions = {}): Promise<Outcome> {
-  const { replicate = replicateCluster, calmMs = CALM_MS, without = [] } = options;
-  const world = new World(seed, replicate, without);
+  const { replicate = replicateCluster, calmMs = CALM_MS, without = [], hasNodes = false } = options;
+  const world = new World(seed, replicate, without, hasNodes);
   const clusters = world.hosts.map((host) => new Events(world, host));
   const clone = await runRounds(world, clusters, options);
   await calmDown(world, clusters, clone, calmMs);
@@ -110,6 +112,7 @@ async function runRounds(
       if (clockMoves()) cluster.moveClock(hasLateClocks || !failing.includes(cluster));
       if (dice.oneIn(2)) await pass(world, dice.ms(200));
       if (failing.includes(cluster)) cluster.host.site.keepReplica();
+      if (world.hasNodes && dice.oneIn(4)) cluster.moveTopics();
       if (crashes()) cluster.crash();
     }
     if (round >= cloneRound && world.isOn('clones')) clone ??= dice.pick(clusters)?.clone();

@@ -127,6 +127,17 @@ export class Events {
     if (!this.world.dice.oneIn(3)) this.start();
   }
 
+  moveTopics(): void {
+    const { dice, judge } = this.world;
+    const [move, topic] = [dice.pick(['hand-over', 'hand-over', 'stop', 'kill']), this.#anyTopic()];
+    this.host.moveTopics((nodes) => {
+      this.#tell(move === 'hand-over' ? `hands ${topic} over` : `replaces a node after a ${move}`);
+      judge.count(`moves by a ${move}`);
+      if (move === 'hand-over') nodes.handOver(topic);
+      else nodes.replaceOne(move === 'kill');
+    });
+  }
+
   start(): void {
     if (this.host.replication !== undefined) return;
     this.#tell('starts');

@@ -1,4 +1,4 @@
-/** The processes of one cluster in a random course: the one that replicates, with default options, and one that only receives. */
+/** The processes of one cluster in a random course: the one or two that replicate, with default options, and one that only receives. */
 import {
   type ClusterReplication,
   type ClusterReport,
@@ -10,6 +10,7 @@ import type { Time } from '../../send-queue/loop/stage.js';
 import { FORMAT, type Message } from '../stage.js';
 import type { Dice } from './dice.js';
 import type { Membership } from './membership.js';
+import { Nodes } from './nodes.js';
 import { INJECTED, type Site } from './site.js';
 
 export type Replicate = typeof replicateCluster<string, Message>;
@@ -29,14 +30,17 @@ export class Host {
   hasSecondProcess = false;
   /** How often the producers call `wake`. Those of another process cannot. */
   wakes: 'always' | 'sometimes' | 'never' = 'always';
+  /** Undefined if one process sends all topics. */
+  readonly nodes: Nodes | undefined;
   #signal = { aborted: false };
   readonly #receiver: Receive<string>;
 
   constructor(
     readonly site: Site,
-    private readonly parts: { time: Time; dice: Dice; replicate: Replicate; listener: Listener },
+    private readonly parts: { time: Time; dice: Dice; replicate: Replicate; listener: Listener; hasNodes: boolean },
   ) {
-    this.#receiver = createReceiver(site.store, { cluster: site.name, now: site.now });
+    this.nodes = parts.hasNodes ? new Nodes(site, { ...parts, onFailure: this.#takeEnd }) : undefined;
+    this.#receiver = createReceiver(this.nodes?.storeOfReceiver ?? site.store, { cluster: site.name, now: site.now });
   }
 
   readonly receive: Receive<string> = async (request) => {
@@ -51,12 +55,14 @@ export class Host {
     return response;
   };
 
+  readonly #takeEnd = (error: Error) => this.parts.listener.complain(`${this.site.label} has ended: ${error.stack}`);
+
   start(): ClusterReplication<string> {
     const { site, memberships } = this;
     const { time, replicate, listener } = this.parts;
     const peers = memberships.flatMap(({ peer, given }) => (given === undefined ? [] : [[peer.name, given] as const]));
     this.#signal = { aborted: false };
-    const replication = replicate(site.store, Object.fromEntries(peers), {
+    const options: Parameters<Replicate>[2] = {
       cluster: site.name,
       receivesOnlyFrom: memberships.filter(({ isDeclared }) => isDeclared).map(({ peer }) => peer.name),
       format: FORMAT,
@@ -64,8 +70,10 @@ export class Host {
       now: site.now,
       onError: (report) => listener.takeReport(this, report),
       signal: this.#signal,
-    });
-    replication.done.catch((error: Error) => listener.complain(`${site.label} has ended: ${error.stack}`));
+    };
+    const given = Object.fromEntries(peers);
+    const replication = this.nodes?.start(given, options) ?? replicate(site.store, given, options);
+    replication.done.catch(this.#takeEnd);
     this.replication = replication;
     this.startedAtMs = time.nowMs;
     for (const membership of memberships) membership.finishChange(replication);
@@ -74,10 +82,20 @@ export class Host {
 
   crash(): void {
     this.#signal.aborted = true;
+    this.nodes?.killAll();
     this.replication = undefined;
-    this.crashedAtMs = this.parts.time.nowMs;
-    for (const membership of this.memberships) membership.takeCrash();
-    this.parts.listener.takeCrash(this);
+    this.#takeLostMemory();
+  }
+
+  /** The next owner of a topic knows as little as a process after a crash. */
+  moveTopics(move: (nodes: Nodes) => void): void {
+    const { nodes, replication } = this;
+    if (nodes === undefined || replication === undefined) return;
+    move(nodes);
+    this.startedAtMs = this.parts.time.nowMs;
+    const settled = this.memberships.filter(({ state }) => state === 'in');
+    this.#takeLostMemory();
+    for (const membership of settled) membership.finishChange(replication);
   }
 
   /** A process that has ended before a failover cannot store a join again, and neither can a successor that has not read that join yet. */
@@ -102,6 +120,12 @@ export class Host {
     if (this.wakes === 'never' || (this.wakes === 'sometimes' && this.parts.dice.oneIn(2))) return undefined;
     this.replication?.wake(topic, segmentId);
     return this.replication;
+  }
+
+  #takeLostMemory(): void {
+    this.crashedAtMs = this.parts.time.nowMs;
+    for (const membership of this.memberships) membership.takeCrash();
+    this.parts.listener.takeCrash(this);
   }
 
   /** A process counts the topics of a peer once it has read the join and its starting points. */

@@ -34,6 +34,7 @@ export class World {
     seed: number,
     private readonly replicate: Replicate,
     private readonly without: readonly Switch[],
+    readonly hasNodes: boolean,
   ) {
     const { time } = this;
     const dice = new Dice(seed);
@@ -96,8 +97,8 @@ export class World {
   }
 
   #hostOf(site: Site): Host {
-    const { time, dice, replicate, judge } = this;
-    const host = new Host(site, { time, dice, replicate, listener: judge });
+    const { time, dice, replicate, judge, hasNodes } = this;
+    const host = new Host(site, { time, dice, replicate, listener: judge, hasNodes });
     const wakes = dice.pick(['always', 'always', 'always', 'sometimes', 'never'] as const);
     const reliesOnChanges = site.store.changes !== undefined && !this.#changesDice.oneIn(3);
     if (this.isOn('unwoken')) host.wakes = reliesOnChanges ? 'never' : wakes;
