@@ -2,3 +2,4 @@
 export * from './clients.js';
 export * from './primary.js';
 export * from './schema.js';
+export * from './standing-connection.js';

@@ -1,1 +1,8 @@
-export {};
+/**
+ * A ready store for `replicateCluster` on PostgreSQL. It needs the package `pg`.
+ *
+ * @packageDocumentation
+ */
+export type { BatchCodec, ReadOptions, ReadyStore, ReadyStoreOptions, RetentionOptions } from '../ready-store/index.js';
+export { openPostgresStore } from './open.js';
+export type { PostgresAppendOptions, PostgresStore, PostgresStoreOptions, StoredCopies } from './types.js';

@@ -5,7 +5,8 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Client } from 'pg';
-import { BackgroundTasks, Backoff, Notifier, orAborted, RETRY, systemClock } from '../../../platform/index.js';
+import { Notifier, systemClock } from '../../../platform/index.js';
+import { StandingConnection } from '../../../platform/postgres/index.js';
 
 /** The shortest time between two notifications of a process, in milliseconds. Changes in between are sent together. */
 const PAUSE_MS = 5;
@@ -16,17 +17,20 @@ export class Notifications {
   private readonly watchers: ((key: string) => void)[] = [];
   private readonly unsent = new Set<string>();
   private readonly happened = new Notifier();
-  private readonly tasks = new BackgroundTasks();
-  /** Resolves when the present connection leads to a former primary. */
-  private outdated = Promise.withResolvers<void>();
+  private readonly connection: StandingConnection;
 
   /** `channel` must consist of letters, digits and underscores. */
   constructor(
-    private readonly newClient: () => Client,
+    newClient: () => Client,
     private readonly channel: string,
-    private readonly onError: (error: unknown) => void,
+    onError: (error: unknown) => void,
   ) {
-    this.tasks.run(this.stayConnected(this.tasks.signal), onError);
+    this.connection = new StandingConnection({
+      newClient,
+      start: (client) => this.listen(client),
+      serve: (client, signal) => this.sendAll(client, signal),
+      onError,
+    });
   }
 
   watch(wake: (key: string) => void): void {
@@ -39,42 +43,22 @@ export class Notifications {
   }
 
   reconnect(): void {
-    this.outdated.resolve();
+    this.connection.reconnect();
   }
 
   close(): Promise<void> {
-    return this.tasks.stop();
+    return this.connection.close();
   }
 
-  private async stayConnected(signal: AbortSignal): Promise<void> {
-    const backoff = new Backoff(systemClock, RETRY.connection);
-    while (!signal.aborted) {
-      this.outdated = Promise.withResolvers();
-      const client = this.newClient();
-      const failed = new Promise<never>((_, reject) => client.on('error', reject));
-      const ending = new AbortController();
-      try {
-        await orAborted(
-          Promise.race([failed, this.outdated.promise, this.serve(client, backoff, ending.signal)]),
-          signal,
-        );
-      } catch (error) {
-        if (!signal.aborted) this.onError(error);
-      }
-      ending.abort();
-      void client.end().catch(() => undefined);
-      await backoff.wait(signal);
-    }
-  }
-
-  private async serve(client: Client, backoff: Backoff, signal: AbortSignal): Promise<never> {
+  private listen(client: Client): Promise<unknown> {
     client.on('notification', ({ payload = '' }) => {
       if (payload.startsWith(this.sender)) return;
       for (const wake of this.watchers) wake(payload.slice(this.sender.length));
     });
-    await client.connect();
-    await client.query(`LISTEN "${this.channel}"`);
-    backoff.reset();
+    return client.query(`LISTEN "${this.channel}"`);
+  }
+
+  private async sendAll(client: Client, signal: AbortSignal): Promise<never> {
     for (;;) {
       while (this.unsent.size === 0) await this.happened.changed(signal);
       const keys = [...this.unsent];

@@ -1,0 +1,103 @@
+/** Borrows the connections of the host's pool, and leaves their sessions as they are. No statement waits longer on the server than its caller. */
+import { EventEmitter } from 'node:events';
+import type pg from 'pg';
+import { after, systemClock } from '../../platform/index.js';
+import { AS_TEXT, type ClientPool, close, ignoreError, primaryOf } from '../../platform/postgres/index.js';
+
+/** The server ends a wait first. The limit in this process is for a server that does not respond at all. */
+const GRACE_MS = 1_000;
+
+/** All columns are text, because the host may have changed the parsers of `pg`. */
+export type Row = Readonly<Record<string, string | null | undefined>>;
+
+export type Value = string | number | boolean | Uint8Array;
+
+/** Returns the rows of the last statement of the text. Only a text with one statement can have values. */
+export type Query = (text: string, values?: readonly Value[]) => Promise<Row[]>;
+
+export interface Borrowed {
+  readonly client: pg.PoolClient;
+  readonly query: Query;
+  /** A connection that is not `isClean` is closed, which ends its transaction. */
+  release(isClean: boolean): void;
+}
+
+export class Connections {
+  /** The start of a transaction. It is durable and sees the last commits, whatever the defaults of the server are. */
+  readonly settings: string;
+
+  constructor(
+    private readonly pool: ClientPool,
+    readonly timeoutMs: number,
+  ) {
+    this.settings = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+      SET LOCAL statement_timeout = ${timeoutMs}; SET LOCAL idle_in_transaction_session_timeout = ${timeoutMs};
+      SET LOCAL jit = off; SELECT ${DURABLE}`;
+    // An idle connection that breaks reports to its pool, and would end a process without a listener.
+    if (pool instanceof EventEmitter && !pool.listeners('error').includes(ignoreError)) pool.on('error', ignoreError);
+  }
+
+  async borrow(): Promise<Borrowed> {
+    const client = await primaryOf(this.pool).borrow(this.timeoutMs);
+    client.on('error', ignoreError);
+    return {
+      client,
+      query: (text, values) => this.inTime(queryOn(client)(text, values)),
+      release: (isClean) => (isClean ? client.off('error', ignoreError).release() : close(client)),
+    };
+  }
+
+  async use<Result>(work: (borrowed: Borrowed) => Promise<Result>): Promise<Result> {
+    const borrowed = await this.borrow();
+    try {
+      const result = await work(borrowed);
+      borrowed.release(true);
+      return result;
+    } catch (error) {
+      borrowed.release(false);
+      throw error;
+    }
+  }
+
+  /** Runs a statement that commits by itself. It must set its own `lock_timeout`. */
+  readonly query: Query = (text, values) => this.use(({ query }) => query(text, values));
+
+  /** Runs statements without values as one transaction, in one round trip. */
+  script(text: string): Promise<Row[]> {
+    return this.query(`${this.settings}; ${text}`);
+  }
+
+  inTime<Result>(call: Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const cancel = after(systemClock, this.timeoutMs + GRACE_MS, () => {
+        reject(new Error(`PostgreSQL has not responded within the timeout of ${this.timeoutMs} ms`));
+      });
+      call.finally(cancel).then(resolve, reject);
+    });
+  }
+}
+
+/** An expression that makes the commit wait for the disk, and keeps a stricter setting. */
+export const DURABLE = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`;
+
+export function queryOn(client: Pick<pg.ClientBase, 'query'>): Query {
+  return async (text, values = []) => {
+    const results: pg.QueryResult<Row> | pg.QueryResult<Row>[] = await client.query<Row>({
+      text,
+      values: [...values],
+      types: AS_TEXT,
+    });
+    return [results].flat().at(-1)?.rows ?? [];
+  };
+}
+
+/** The JSON in the column `result` of the only row. */
+export function resultOf<Result>([row]: readonly Row[]): Result {
+  return JSON.parse(row?.result ?? 'null');
+}
+
+/** The SQLSTATE of an error of the server. */
+export function stateOf(error: unknown): string | undefined {
+  if (typeof error !== 'object' || error === null || !('severity' in error && 'code' in error)) return undefined;
+  return String(error.code);
+}

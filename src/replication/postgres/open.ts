@@ -1,0 +1,84 @@
+/** Opens the store in a schema of PostgreSQL. */
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import type pg from 'pg';
+import { checkFunction, checkFunctions, checkObject, isRecord, refuseArgument } from '../../modules/errors.js';
+import { checkSchema, literalQuoter, loadDriver } from '../../platform/postgres/index.js';
+import type { MessageHashes } from '../index.js';
+import { checkStoreOptions, checkText, type Database, storeOn } from '../ready-store/index.js';
+import { Connections, queryOn } from './connections.js';
+import { copiesHookOf } from './copies-hook.js';
+import { databaseOf, type Parts } from './database.js';
+import { listen } from './listener.js';
+import { channelOf, prepareSchema } from './schema.js';
+import { takeShare } from './share.js';
+import { appendWaiting } from './statements.js';
+import type { PostgresStore, PostgresStoreOptions } from './types.js';
+
+/**
+ * Opens the store in a schema of the database to which the pool leads, and creates it if necessary. The pool stays yours. Any number of
+ * processes can use one store, and those that run `replicateCluster` share its topics. Rejects with `invalidState`, and changes nothing, for a
+ * standby, a missing privilege, a later version, or a schema with other tables of the same names.
+ *
+ * @example
+ * ```ts
+ * async function write(pool: import('pg').Pool): Promise<void> {
+ *   const store = await openPostgresStore(pool);
+ *   await store.append('orders', [Buffer.from('order 1')]);
+ *   await store.close();
+ * }
+ * ```
+ */
+export async function openPostgresStore<Message extends MessageHashes = MessageHashes>(
+  pool: Pick<pg.Pool, 'connect' | 'totalCount'>,
+  options: PostgresStoreOptions<Message> = {},
+): Promise<PostgresStore<Message>> {
+  if (!isRecord(pool) || typeof pool.connect !== 'function' || typeof pool.totalCount !== 'number') {
+    // The value can have a password.
+    refuseArgument('the type of the pool', typeof pool, 'a Pool of the package pg, and not a Client or a URL');
+  }
+  const timeoutMs = checkStoreOptions(options);
+  const { schema = 'isthmus', node = `${hostname()}:${process.pid}`, onCopies } = options;
+  checkSchema(schema);
+  checkText('options.node', node);
+  if (onCopies !== undefined) checkFunction('options.onCopies', onCopies);
+
+  const driver = await loadDriver();
+  const connections = new Connections(pool, timeoutMs);
+  await prepareSchema(connections, schema);
+  const place = { schema: `"${schema}"`, sender: randomUUID() };
+  const copiesHook = onCopies && copiesHookOf(connections, onCopies);
+  const parts: Parts = { connections, place, literal: literalQuoter(driver), copiesHook };
+
+  /** The functions that end the listeners and the leases of this store. */
+  const ends = new Set<() => Promise<void>>();
+  function untilClose(end: () => Promise<void>): () => Promise<void> {
+    ends.add(end);
+    return () => end().finally(() => ends.delete(end));
+  }
+  const database: Database = {
+    ...databaseOf(parts),
+    listen: (onWrite) =>
+      untilClose(listen({ driver, pool, channel: channelOf(schema), sender: place.sender, timeoutMs }, onWrite)),
+    close: async () => void (await Promise.all(Array.from(ends, (end) => end()))),
+  };
+
+  const { store, appendWith } = storeOn(database, options.codec);
+  return {
+    ...store,
+    async append(topic, batches, appendOptions = {}) {
+      checkObject('options', appendOptions);
+      const { client } = appendOptions;
+      // The batches would commit without the transaction that the caller means.
+      if ('query' in appendOptions) refuseArgument('the third argument', 'a client', 'the options, such as { client }');
+      if (client === undefined) return store.append(topic, batches);
+      checkFunctions('options.client', client, 'query');
+      if ('totalCount' in client) refuseArgument('options.client', 'a pool', 'the client that has your transaction');
+      return appendWith(topic, batches, (append) => appendWaiting(queryOn(client), place, append));
+    },
+    share() {
+      const lease = takeShare(parts, node);
+      return { ...lease, leave: untilClose(lease.leave) };
+    },
+  };
+}

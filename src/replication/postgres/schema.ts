@@ -1,0 +1,109 @@
+/** Creates the schema of a store, or checks the schema that exists. A refusal changes nothing. */
+import { createHash } from 'node:crypto';
+import { checkVersion, IsthmusError, messageOf, show } from '../../modules/errors.js';
+import { type Connections, type Query, resultOf, stateOf } from './connections.js';
+import { readFunctionsIn } from './read-functions.js';
+import { TABLES, tablesIn, VERSION } from './tables.js';
+import { writeFunctionsIn } from './write-functions.js';
+
+/** It has the type `xid8`, and `gen_random_uuid`. */
+const OLDEST_SERVER = 13;
+const PRIVILEGES = ['SELECT', 'INSERT', 'UPDATE', 'DELETE'];
+const SQLSTATE = { noPrivilege: '42501', noColumn: '42703' };
+/** A table, a function or a type of that name exists. */
+const DUPLICATE = /^(42P07|42723|42710)$/;
+
+interface Found {
+  readonly major: number;
+  readonly encoding: string;
+  readonly isStandby: boolean;
+  readonly role: string;
+  /** Null if the schema is missing. */
+  readonly mayUse: boolean | null;
+  /** For each table of the store that exists: true if the role has all privileges that it needs. */
+  readonly tables: Readonly<Record<string, boolean>> | null;
+}
+
+export function channelOf(schema: string): string {
+  return `isthmus_${createHash('sha256').update(schema).digest('hex').slice(0, 32)}`;
+}
+
+/** `name` consists of letters, digits and underscores. */
+export async function prepareSchema(connections: Connections, name: string): Promise<void> {
+  await connections.use(async ({ query }) => {
+    let found = await look(query, connections.settings, name);
+    checkServer(found);
+    if (found.tables?.ready_store === undefined) {
+      // The lock lets several processes start at once.
+      await query(
+        `BEGIN; ${connections.settings}; SELECT pg_advisory_xact_lock(hashtextextended('${channelOf(name)}', 1))`,
+      );
+      found = await look(query, '', name);
+      if (found.tables?.ready_store === undefined) await create(query, name, found);
+      await query('COMMIT');
+      found = await look(query, connections.settings, name);
+    }
+    await checkTables(query, connections.settings, name, found);
+  });
+}
+
+async function look(query: Query, settings: string, name: string): Promise<Found> {
+  const hasAll = PRIVILEGES.map((privilege) => `has_table_privilege(class.oid, '${privilege}')`).join(' AND ');
+  const rows = await query(`${settings}; SELECT json_build_object(
+      'major', current_setting('server_version_num')::int / 10000,
+      'encoding', current_setting('server_encoding'),
+      'isStandby', pg_is_in_recovery(),
+      'role', quote_ident(current_user),
+      'mayUse', (SELECT has_schema_privilege(oid, 'USAGE') FROM pg_namespace WHERE nspname = '${name}'),
+      'tables', (
+        SELECT json_object_agg(relname, ${hasAll}) FROM pg_class AS class JOIN pg_namespace AS space ON space.oid = relnamespace
+        WHERE nspname = '${name}' AND relname = ANY ('{${TABLES.join(',')}}'))) AS result`);
+  return resultOf(rows);
+}
+
+function checkServer({ major, encoding, isStandby }: Found): void {
+  if (major < OLDEST_SERVER) refuse(`the server is PostgreSQL ${major}: must be ${OLDEST_SERVER} or later`);
+  if (encoding !== 'UTF8') refuse(`the database has the encoding ${encoding}: must have UTF8`);
+  if (isStandby) refuse('the pool leads to a standby: must lead to the primary');
+}
+
+async function create(query: Query, name: string, { mayUse, role }: Found): Promise<void> {
+  const schema = `"${name}"`;
+  const objects = `${tablesIn(schema)}${readFunctionsIn(schema)}${writeFunctionsIn(schema, channelOf(name))}`;
+  await query(mayUse === null ? `CREATE SCHEMA ${schema}; ${objects}` : objects).catch((cause: unknown) => {
+    const state = stateOf(cause) ?? '';
+    if (DUPLICATE.test(state)) refuseForeign(name, cause);
+    if (state !== SQLSTATE.noPrivilege) throw cause;
+    const found = `the role ${role} cannot create the store in the schema ${show(name)} (${messageOf(cause)})`;
+    refuse(
+      `${found}: let an administrator run CREATE SCHEMA ${schema} AUTHORIZATION ${role}, or open the store once`,
+      cause,
+    );
+  });
+}
+
+async function checkTables(query: Query, settings: string, name: string, found: Found): Promise<void> {
+  const { mayUse, role, tables } = found;
+  const schema = `"${name}"`;
+  if (mayUse !== true || Object.values(tables ?? {}).includes(false)) {
+    const grants = `GRANT USAGE ON SCHEMA ${schema} TO ${role}; GRANT ${PRIVILEGES.join(', ')} ON ALL TABLES IN SCHEMA ${schema} TO ${role}`;
+    refuse(`the role ${role} lacks privileges on the store in the schema ${show(name)}: run ${grants}`);
+  }
+  const rows = await query(`${settings}; SELECT version AS result, state IS NULL FROM ${schema}.ready_store`).catch(
+    (cause: unknown) => (stateOf(cause) === SQLSTATE.noColumn ? refuseForeign(name, cause) : Promise.reject(cause)),
+  );
+  const remedy = 'Restore the schema as a whole';
+  if (rows.length !== 1) refuse(`the table ${name}.ready_store has ${rows.length} rows: must have one. ${remedy}`);
+  checkVersion(`the store in the schema ${show(name)}`, resultOf(rows), VERSION);
+  const missing = TABLES.filter((table) => tables?.[table] === undefined);
+  if (missing.length > 0) refuse(`the store in the schema ${show(name)} lacks the tables ${show(missing)}. ${remedy}`);
+}
+
+function refuseForeign(name: string, cause: unknown): never {
+  const found = `the schema ${show(name)} has objects of another program (${messageOf(cause)})`;
+  refuse(`${found}: give the store its own schema, with options.schema`, cause);
+}
+
+function refuse(message: string, cause?: unknown): never {
+  throw new IsthmusError('invalidState', message, cause === undefined ? undefined : { cause });
+}

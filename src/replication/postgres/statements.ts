@@ -1,0 +1,103 @@
+/** Calls the functions of the schema. */
+import type {
+  Append,
+  AppendResult,
+  LogEnd,
+  Part,
+  RunsBacklog,
+  RunsPage,
+  Statements,
+  TopicHead,
+} from '../ready-store/index.js';
+import { DURABLE, type Query, type Row, resultOf, type Value } from './connections.js';
+
+/** What all statements of one store share. */
+export interface Place {
+  /** The quoted name. */
+  readonly schema: string;
+  /** Marks the notifications of this store, which it does not need. */
+  readonly sender: string;
+}
+
+/** How long statements wait for a lock. Without these limits, those of the open transaction hold. */
+export interface LockLimits {
+  readonly readMs: number;
+  readonly writeMs: number;
+}
+
+type HeadColumns = [exists: boolean, generation: number, layout: string | null, life: string];
+type RunColumns = [lasts: number[], counts: number[], origins: (string | null)[], lives: (string | null)[]];
+type TextEnd = Omit<LogEnd, 'backlog'> & {
+  backlog: (Omit<RunsBacklog, 'firstFrames'> & { firstFrames: string }) | null;
+};
+
+export function statementsOn(query: Query, { schema, sender }: Place, limits?: LockLimits): Statements {
+  // PostgreSQL evaluates such a condition once, before the function begins.
+  const before = (...settings: string[]) => `WHERE (SELECT concat(${settings.join(', ')})) IS NOT NULL`;
+  const waitingFor = (ms: number) => `set_config('lock_timeout', '${ms}', true)`;
+  const forRead = limits === undefined ? '' : before(waitingFor(limits.readMs));
+  const forWrite = limits === undefined ? '' : before(waitingFor(limits.writeMs), DURABLE);
+  const read = async <Result>(name: string, inputs: readonly unknown[]): Promise<Result[]> =>
+    resultOf(await query(`SELECT ${schema}.${name}($1) AS result ${forRead}`, [JSON.stringify(inputs)]));
+
+  return {
+    heads: async (topics) => (await read<HeadColumns>('read_heads', topics)).map(headOf),
+    records: (keys) => read('read_records', keys),
+    ends: async (queries) => (await read<TextEnd>('read_ends', queries)).map(endOf),
+    runs: async (queries) =>
+      (await query(`SELECT * FROM ${schema}.read_runs($1) ${forRead}`, [JSON.stringify(queries)])).map(pageOf),
+    write: async (changes) =>
+      resultOf(await query(`SELECT ${schema}.write_changes($1, $2) AS result ${forWrite}`, valuesOf(changes))),
+    append: async (appends) =>
+      resultOf(
+        await query(`SELECT ${schema}.append_all($1, $2, false, $3) AS result ${forWrite}`, [
+          ...valuesOf(appends),
+          sender,
+        ]),
+      ),
+  };
+}
+
+/** Appends in a transaction of the application, whose settings stay as they are. */
+export async function appendWaiting(
+  query: Query,
+  { schema }: Place,
+  append: Append,
+): Promise<AppendResult | undefined> {
+  const rows = await query(`SELECT ${schema}.append_all($1, $2, true, '') AS result`, valuesOf([append]));
+  return resultOf<AppendResult[]>(rows)[0];
+}
+
+/** Returns the inputs as JSON, and all their frames as one binary value. Each part names its start in that value. */
+function valuesOf(inputs: readonly { readonly parts: readonly Part[] }[]): Value[] {
+  const allFrames: Uint8Array[] = [];
+  let bytes = 0;
+  function placed({ frames, ...part }: Part) {
+    const start = bytes;
+    allFrames.push(frames);
+    bytes += frames.length;
+    return { ...part, start };
+  }
+  const json = JSON.stringify(inputs.map((input) => ({ ...input, parts: input.parts.map(placed) })));
+  const [first, second] = allFrames;
+  return [json, first !== undefined && second === undefined ? first : Buffer.concat(allFrames)];
+}
+
+function headOf([exists, generation, layout, life]: HeadColumns): TopicHead {
+  return { exists, generation, layout, life };
+}
+
+function endOf({ last, backlog }: TextEnd): LogEnd {
+  return { last, backlog: backlog && { ...backlog, firstFrames: Buffer.from(backlog.firstFrames, 'hex') } };
+}
+
+function pageOf({ deleted, headers, data }: Row): RunsPage {
+  const [lasts, counts, origins, lives]: RunColumns = headers ? JSON.parse(headers) : [[], [], [], []];
+  const runs = lasts.map((last, i) => ({
+    last,
+    count: counts[i] ?? 0,
+    origin: origins[i] ?? null,
+    life: lives[i] ?? null,
+  }));
+  return { runs, frames: Buffer.from(data ?? '', 'hex'), deletedUpTo: deleted ? Number(deleted) : null };
+}

@@ -1,0 +1,63 @@
+/** The tables of a store. `schema` is a quoted name. */
+
+export const VERSION = 1;
+
+export const TABLES = ['ready_store', 'topics', 'topic_records', 'logs', 'runs', 'log_ends', 'lives', 'nodes'] as const;
+
+export function tablesIn(schema: string): string {
+  return `
+  CREATE TABLE ${schema}.ready_store (version int PRIMARY KEY, state text);
+  INSERT INTO ${schema}.ready_store VALUES (${VERSION});
+
+  -- The row of a name is also its lock. No index has "changed", so an update stays within its page.
+  CREATE TABLE ${schema}.topics (
+    name text COLLATE "C" PRIMARY KEY,
+    is_live boolean NOT NULL DEFAULT false,
+    generation int NOT NULL DEFAULT 0,
+    layout text,
+    sole_segment int DEFAULT 0,
+    changed xid8
+  ) WITH (fillfactor = 50);
+
+  CREATE TABLE ${schema}.topic_records (
+    topic text COLLATE "C",
+    key text COLLATE "C",
+    value text NOT NULL,
+    PRIMARY KEY (topic, key)
+  ) WITH (fillfactor = 50);
+
+  -- Only deletions change a log, so an append never waits for the retention. The log of a deleted segment has no topic.
+  CREATE TABLE ${schema}.logs (
+    id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    topic text COLLATE "C",
+    segment_id int NOT NULL,
+    starts_after bigint NOT NULL,
+    deleted_up_to bigint,
+    UNIQUE (topic, segment_id)
+  );
+
+  -- own_batches and own_bytes are totals of the log up to this run, so that a backlog is the difference of two rows.
+  CREATE TABLE ${schema}.runs (
+    log_id bigint,
+    last bigint,
+    own_batches bigint NOT NULL,
+    own_bytes bigint NOT NULL,
+    count int NOT NULL,
+    life uuid,
+    origin text,
+    frames bytea NOT NULL,
+    PRIMARY KEY (log_id, last)
+  ) WITH (toast_tuple_target = 8160);
+  ALTER TABLE ${schema}.runs ALTER frames SET STORAGE EXTERNAL;
+
+  CREATE VIEW ${schema}.log_ends AS
+    SELECT id, topic, segment_id, coalesce(last, starts_after) AS last,
+      coalesce(own_batches, 0) AS own_batches, coalesce(own_bytes, 0) AS own_bytes
+    FROM ${schema}.logs LEFT JOIN LATERAL (
+      SELECT last, own_batches, own_bytes FROM ${schema}.runs WHERE log_id = id AND last > starts_after ORDER BY last DESC LIMIT 1
+    ) AS last_run ON true;
+
+  -- A crash and a promotion empty an unlogged table.
+  CREATE UNLOGGED TABLE ${schema}.lives (place text PRIMARY KEY, life uuid NOT NULL DEFAULT gen_random_uuid());
+  CREATE UNLOGGED TABLE ${schema}.nodes (id text PRIMARY KEY, name text NOT NULL, expires_at timestamptz NOT NULL);`;
+}

@@ -1,0 +1,56 @@
+/** What one run of a transaction has read, and what it has written but not yet sent to the database. */
+import type { Part, TopicChange, TopicHead } from './database.js';
+
+export class Draft {
+  expectedHead: TopicHead | undefined;
+  readonly expectedRecords = new Map<string, string | null>();
+  row: TopicChange['row'] = null;
+  readonly records = new Map<string, string | null>();
+  parts: Part[] = [];
+  #clears = false;
+  readonly #deletedSegments: number[] = [];
+
+  constructor(private readonly topic: string) {}
+
+  get reads(): number {
+    return this.expectedRecords.size + Number(this.expectedHead !== undefined);
+  }
+
+  get hasWrites(): boolean {
+    return this.deletesLogs || this.row !== null || this.records.size > 0 || this.parts.length > 0;
+  }
+
+  get deletesLogs(): boolean {
+    return this.#clears || this.#deletedSegments.length > 0;
+  }
+
+  get change(): TopicChange {
+    return {
+      topic: this.topic,
+      expectedHead: this.expectedHead ?? null,
+      expectedRecords: [...this.expectedRecords],
+      clears: this.#clears,
+      deletedSegments: this.#deletedSegments,
+      row: this.row,
+      records: [...this.records],
+      parts: this.parts,
+    };
+  }
+
+  /** Returns undefined if only the database knows the record, and null if there is none. */
+  recordOf(key: string): string | null | undefined {
+    if (this.records.has(key)) return this.records.get(key);
+    return this.#clears ? null : this.expectedRecords.get(key);
+  }
+
+  clear(): void {
+    this.#clears = true;
+    this.records.clear();
+    this.parts = [];
+  }
+
+  deleteSegment(segmentId: number): void {
+    this.#deletedSegments.push(segmentId);
+    this.parts = this.parts.filter((part) => part.segmentId !== segmentId);
+  }
+}
