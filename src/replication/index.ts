@@ -67,7 +67,7 @@ export { createReceiver } from './cluster/receiver/index.js';
 export type { IncomingRefusal, IncomingStatus, ReceiverStatus } from './cluster/receiver-status.js';
 export { replicateCluster } from './cluster/replicate-cluster.js';
 export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './cluster/replication.js';
-export { type RouteByOwnerOptions, routeByOwner } from './cluster/routing/index.js';
+export { type OwnerOf, type RouteByOwnerOptions, routeByOwner } from './cluster/routing/index.js';
 export type { ClusterReport, ClusterReportListener, ClusterStatus } from './cluster/status.js';
 export type {
   ClusterStore,

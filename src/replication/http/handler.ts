@@ -18,7 +18,7 @@ import { DEFAULT_MAX_BYTES, type HttpHandlerOptions } from './options.js';
 import { readBody } from './read-body.js';
 import { parseBody, REQUEST_TYPE, RESPONSE_TYPE } from './wire.js';
 
-class HttpRefusal extends Error {
+class RefusedRequest extends Error {
   constructor(
     readonly status: number,
     message: string,
@@ -49,16 +49,19 @@ export function httpHandler(
     if (names.length === 0) {
       const remedy = 'give httpPeer a credential that is in `tokens` or `certificates` of this httpHandler';
       const message = `the request has no known token or trusted certificate: ${remedy}`;
-      throw new HttpRefusal(401, message, { 'www-authenticate': 'Bearer' });
+      throw new RefusedRequest(401, message, { 'www-authenticate': 'Bearer' });
     }
-    if (incoming.method !== 'POST') throw new HttpRefusal(405, 'the method must be POST', { allow: 'POST' });
+    if (incoming.method !== 'POST') throw new RefusedRequest(405, 'the method must be POST', { allow: 'POST' });
     if (incoming.headers['content-type'] !== REQUEST_TYPE) {
-      throw new HttpRefusal(415, `the content type must be ${REQUEST_TYPE}: send with httpPeer`);
+      throw new RefusedRequest(415, `the content type must be ${REQUEST_TYPE}: send with httpPeer`);
     }
     const { request, forwardTo } = parseBody(await bodyOf(incoming, maxBodyBytes));
     if (!names.some((name) => callers.maySendAs(name, request.from))) {
       const found = `the credential of ${show(names[0])} may not send as ${show(request.from)}`;
-      throw new HttpRefusal(403, `${found}: give each cluster its own credential, or list a hub's senders in \`hubs\``);
+      throw new RefusedRequest(
+        403,
+        `${found}: give each cluster its own credential, or list a hub's senders in \`hubs\``,
+      );
     }
     return forwardTo === undefined ? receive(request) : forward(request, forwardTo);
   }
@@ -66,12 +69,15 @@ export function httpHandler(
   async function forward(request: ClusterRequest<Uint8Array>, name: string): Promise<ClusterResponse> {
     const spoke = spokes.get(name);
     if (spoke === undefined) {
-      throw new HttpRefusal(404, `no request is passed on to ${show(name)} here: add it to \`forwardTo\` of the hub`);
+      throw new RefusedRequest(
+        404,
+        `no request is passed on to ${show(name)} here: add it to \`forwardTo\` of the hub`,
+      );
     }
     try {
       return await spoke.send(request);
     } catch (cause) {
-      throw new HttpRefusal(502, `the hub could not pass the request on to ${show(name)}: ${messageOf(cause)}`);
+      throw new RefusedRequest(502, `the hub could not pass the request on to ${show(name)}: ${messageOf(cause)}`);
     }
   }
 
@@ -89,23 +95,28 @@ export function httpHandler(
 async function bodyOf(incoming: IncomingMessage, maxBytes: number): Promise<Buffer> {
   const body = incoming.readableDidRead ? bodyFromParser(incoming) : await readBody(incoming, maxBytes);
   if (body !== undefined && body.length <= maxBytes) return body;
-  throw new HttpRefusal(413, `the request has more than ${maxBytes} bytes: raise \`maxBodyBytes\` of httpHandler`);
+  throw new RefusedRequest(413, `the request has more than ${maxBytes} bytes: raise \`maxBodyBytes\` of httpHandler`);
 }
 
 /** A parser for raw bodies leaves the bytes in `body`. No other parser keeps them intact. */
 function bodyFromParser({ body }: IncomingMessage & { readonly body?: unknown }): Buffer {
   if (isBytes(body)) return Buffer.from(body.buffer, body.byteOffset, body.length);
   const remedy = `mount httpHandler before that parser, or let the parser skip ${REQUEST_TYPE}`;
-  throw new HttpRefusal(500, `a body parser has read the request before the handler: ${remedy}`);
+  throw new RefusedRequest(500, `a body parser has read the request before the handler: ${remedy}`);
 }
 
-function refusalOf(error: unknown): HttpRefusal {
-  if (error instanceof HttpRefusal) return error;
+function refusalOf(error: unknown): RefusedRequest {
+  if (error instanceof RefusedRequest) return error;
   const isMalformed = error instanceof IsthmusError && (error.code === 'invalidArgument' || error.code === 'tooLarge');
-  return new HttpRefusal(isMalformed ? 400 : 500, messageOf(error));
+  return new RefusedRequest(isMalformed ? 400 : 500, messageOf(error));
 }
 
-function respond(response: ServerResponse, status: number, text: string, headers: HttpRefusal['headers'] = {}): void {
+function respond(
+  response: ServerResponse,
+  status: number,
+  text: string,
+  headers: RefusedRequest['headers'] = {},
+): void {
   // A middleware with a timeout can have responded already.
   if (response.headersSent) return;
   const length = Buffer.byteLength(text);

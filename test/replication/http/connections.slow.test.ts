@@ -62,7 +62,11 @@ describe('the transport on TLS', () => {
   it('a server that admits all clients takes tokens, and no certificate of another authority', async () => {
     const url = await serveTls({ ...TOKENS, ...CERTIFICATES }, { ca, requestCert: true, rejectUnauthorized: false });
     const stranger = clientOf('east.example', makeCertificate(join(folder, 'other')));
-    await expect(httpPeer(url, stranger).send(REQUEST)).rejects.toThrow('status 401');
+    const peer = httpPeer(url, stranger);
+    const refused = () => expect(peer.send(REQUEST)).rejects.toThrow('status 401');
+    await refused();
+    // These need further connections, which resume the TLS session.
+    await Promise.all([refused(), refused(), refused()]);
     expect(await httpPeer(url, { ca, token: TOKEN }).send(REQUEST)).toBe('{}');
   });
 });

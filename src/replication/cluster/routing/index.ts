@@ -1,2 +1,2 @@
 /** Brings each job of a request to the node that has its topic, in a cluster whose nodes have their own stores. */
-export { type RouteByOwnerOptions, routeByOwner } from './route-by-owner.js';
+export { type OwnerOf, type RouteByOwnerOptions, routeByOwner } from './route-by-owner.js';

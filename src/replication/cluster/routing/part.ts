@@ -1,12 +1,12 @@
 import type { Answer, Job, LoadedJob } from '../wire/index.js';
-import type { NodeLink } from './node-link.js';
+import type { OwnerLink } from './owner-link.js';
 
 /** The jobs of one request that go to one node. */
 export class Part<Data> {
   readonly #jobs: LoadedJob<Data>[] = [];
   readonly #answers = Promise.withResolvers<readonly Answer[]>();
 
-  constructor(private readonly link: NodeLink<Data>) {}
+  constructor(private readonly link: OwnerLink<Data>) {}
 
   get node(): string {
     return this.link.node;

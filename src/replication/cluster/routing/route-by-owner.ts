@@ -3,19 +3,21 @@ import { checkFunction, checkInteger, checkObject, messageOf, refuseArgument, sh
 import type { Wait } from '../../send-queue/index.js';
 import type { Receive } from '../options.js';
 import { type Answer, failed, formatResponse, type LoadedJob, parseRequest, unwritable } from '../wire/index.js';
-import { NodeLink } from './node-link.js';
+import { OwnerLink } from './owner-link.js';
 import { Part } from './part.js';
 import { joinedChanges, joinedGenerations, joinedProbe } from './whole-cluster.js';
 
 /** A peer waits 10 s for its probe, which must not fail because of one silent node. */
 const TIMEOUT_MS = { usual: 3_000, most: 8_000 };
 
+/** Returns the name of the node that stores this topic, or would store it. All processes must get the same result. */
+export type OwnerOf = (topic: string) => string;
+
 /** The options of `routeByOwner`. */
 export interface RouteByOwnerOptions {
   /** The name of this cluster, which all its nodes share. */
   readonly cluster: string;
-  /** Returns the name of the node that stores this topic, or would store it. All processes must get the same result. */
-  readonly ownerOf: (topic: string) => string;
+  readonly ownerOf: OwnerOf;
   /** The only timer of the function, as for `replicateCluster`. */
   readonly wait: Wait;
   /** A node whose response is late gets a probe, and counts as down if that takes longer than this. Default 3,000, at most 8,000. */
@@ -46,7 +48,7 @@ export function routeByOwner<Data>(
 async function answerJob<Data>(
   loaded: LoadedJob<Data>,
   parts: readonly Part<Data>[],
-  ownerOf: RouteByOwnerOptions['ownerOf'],
+  ownerOf: OwnerOf,
 ): Promise<Answer> {
   const { job } = loaded;
   switch (job.kind) {
@@ -69,18 +71,17 @@ async function answerJob<Data>(
   }
 }
 
-function partFor<Data>(
-  topic: string,
-  parts: readonly Part<Data>[],
-  ownerOf: RouteByOwnerOptions['ownerOf'],
-): Part<Data> {
+function partFor<Data>(topic: string, parts: readonly Part<Data>[], ownerOf: OwnerOf): Part<Data> {
   if (typeof topic !== 'string') refuseArgument('the topic of the job', topic, 'its name');
   const owner = ownerOf(topic);
   const part = parts.find(({ node }) => node === owner);
   return part ?? refuseArgument(`ownerOf(${show(topic)})`, owner, `one of ${show(parts.map(({ node }) => node))}`);
 }
 
-function linksTo<Data>(nodes: Readonly<Record<string, Receive<Data>>>, options: RouteByOwnerOptions): NodeLink<Data>[] {
+function linksTo<Data>(
+  nodes: Readonly<Record<string, Receive<Data>>>,
+  options: RouteByOwnerOptions,
+): OwnerLink<Data>[] {
   checkObject('nodes', nodes);
   checkObject('options', options);
   const { cluster, ownerOf, wait } = options;
@@ -93,6 +94,6 @@ function linksTo<Data>(nodes: Readonly<Record<string, Receive<Data>>>, options: 
   if (entries.length === 0) refuseArgument('nodes', nodes, 'an object with the receive of at least one node');
   return entries.map(([node, receive]) => {
     checkFunction(`nodes.${node}`, receive);
-    return new NodeLink(node, receive, { cluster, wait, timeoutMs });
+    return new OwnerLink(node, receive, { cluster, wait, timeoutMs });
   });
 }

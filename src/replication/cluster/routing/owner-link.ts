@@ -7,13 +7,13 @@ import type { Wait } from '../../send-queue/index.js';
 import type { Receive } from '../options.js';
 import { type Answer, formatRequest, type LoadedJob, parseResponse, SLOW_MS, unwritable } from '../wire/index.js';
 
-interface NodeLinkOptions {
+interface OwnerLinkOptions {
   readonly cluster: string;
   readonly wait: Wait;
   readonly timeoutMs: number;
 }
 
-export class NodeLink<Data> {
+export class OwnerLink<Data> {
   /** Why the last probe has failed. Until another one succeeds, each job fails at once. */
   #failure: string | undefined;
   /** All late requests share the probe that is under way. */
@@ -22,7 +22,7 @@ export class NodeLink<Data> {
   constructor(
     readonly node: string,
     private readonly receive: Receive<Data>,
-    private readonly options: NodeLinkOptions,
+    private readonly options: OwnerLinkOptions,
   ) {}
 
   /** Returns one answer for each job, and never rejects. */
