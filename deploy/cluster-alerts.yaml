@@ -1,5 +1,6 @@
 # Alert rules for Prometheus, for a broker that calls `observeCluster` of isthmus/replication.
 # docs/library/replicate-cluster.md says what to do for each alert.
+# Each node of a cluster reports its share of the topics, and the stored counts of all nodes, so the rules take the maximum.
 # The gauges of a removed peer and of an ended replication stay at 0, so no rule may fire for a 0.
 groups:
   - name: isthmus-cluster

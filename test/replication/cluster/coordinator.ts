@@ -11,6 +11,8 @@ export class Coordinator {
   readonly nodes = new Set<string>();
   /** A topic goes to the node that is named here, while that node holds a share. */
   readonly preferred = new Map<string, string>();
+  /** The last share that each node has read. */
+  readonly shares = new Map<string, readonly string[]>();
   /** Their `leave` does not arrive. */
   readonly #killed = new Set<string>();
 
@@ -51,7 +53,11 @@ export class Coordinator {
   #shareOf(node: string): TopicShare {
     this.nodes.add(node);
     return {
-      listTopics: async () => this.store.names().filter((topic) => this.ownerOf(topic) === node),
+      listTopics: async () => {
+        const share = this.store.names().filter((topic) => this.ownerOf(topic) === node);
+        this.shares.set(node, share);
+        return share;
+      },
       ownerOf: async (topic) => this.ownerOf(topic),
       leave: () => this.#killed.has(node) || this.nodes.delete(node),
     };

@@ -26,6 +26,12 @@ describe('three clusters on replicateCluster', () => {
       expect(complaints, `To see the story: npx tsx test/replication/cluster/courses/run.ts 1 ${seed}`).toEqual([]);
     },
   );
+
+  it.each(seedsUpTo(cases(8)))('do the same with two nodes each, in course %i', async (seed) => {
+    const { complaints } = await runCourse(seed, { hasNodes: true });
+    const command = `COURSES_NODES=2 npx tsx test/replication/cluster/courses/run.ts 1 ${seed}`;
+    expect(complaints, `To see the story: ${command}`).toEqual([]);
+  });
 });
 
 function changing(change: (replication: Replication) => Partial<Replication>): Replicate {

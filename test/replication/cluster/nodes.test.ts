@@ -155,6 +155,17 @@ describe('a wait on a node', () => {
     expect(wait.state).toBe('pending');
   });
 
+  it('leaves the lag of that node known', async () => {
+    const { east, one, pass } = await twoNodes({ without: ['backlog'] });
+    east.route.delayMs = 200;
+    const wait = watch(one.untilCopied(east.produce('b', 'x')));
+    while (wait.state === 'pending') {
+      expect(one.peerStatus().lagMs).toBeLessThan(5_000);
+      await pass(50);
+    }
+    expect(wait.state).toBe('resolved');
+  });
+
   it('lasts through a hand-over', async () => {
     const { east, west, one, pass, settle } = await twoNodes();
     east.route.isDown = true;

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { observeCluster, type Peer } from 'isthmus/replication';
 import { it } from 'vitest';
 import { collector } from '../../replication/cluster/collector.js';
+import { nodesStage } from '../../replication/cluster/nodes-stage.js';
 import { fail, MINUTE, operatorStage } from '../../replication/cluster/operator-stage.js';
 import { newStage } from '../../replication/cluster/stage.js';
 import { expectAlerts } from '../../support/promtool.js';
@@ -133,6 +134,59 @@ it('only IsthmusClusterSilent fires for a process that outlives its replication'
   await expectAfter(1, []);
   east.abort();
   await expectAfter(25, ['IsthmusClusterSilent']);
+});
+
+/** The node `one` of east sends the topic `a`, and the node `two` sends `b`. Each node has its own metrics. */
+function monitoredNodes() {
+  const stage = nodesStage();
+  const scrapes: string[] = [];
+  const running = new Map<string, () => Promise<string>>();
+
+  function start(name: string) {
+    const [node, { meter, scrape }] = [stage.east.start(name), collector()];
+    observeCluster(node, meter);
+    running.set(name, async () => (await scrape(true)).replaceAll('{', `{instance="${name}",`));
+    const exit = () => {
+      node.stop();
+      running.delete(name);
+    };
+    return { ...node, exit };
+  }
+
+  async function expectAfter(minutes: number, alerts: readonly string[]): Promise<void> {
+    for (let minute = 0; minute < minutes; minute++) {
+      await stage.pass(MINUTE);
+      scrapes.push((await Promise.all(Array.from(running.values(), (scrape) => scrape()))).join('\n'));
+    }
+    expectAlerts(scrapes, alerts, RULES);
+  }
+  stage.east.create('a', 'one');
+  stage.east.create('b', 'two');
+  return { ...stage, one: start('one'), two: start('two'), start, expectAfter };
+}
+
+it('a healthy node hides neither the lag nor the blocked batch of another node', async () => {
+  const { east, west, expectAfter } = monitoredNodes();
+  west.store.reasonToReject = () => 'no schema';
+  east.produce('b', 'poison');
+  await expectAfter(22, ['IsthmusPeerLags', 'IsthmusPeerBlocked', 'IsthmusClusterNotHealthy']);
+});
+
+it('a rolling deploy fires nothing, although each new node shows the stored count of an old loss', async () => {
+  const { east, one, two, start, expectAfter } = monitoredNodes();
+  await expectAfter(2, []);
+  east.store.trim('a', east.produce('a', 'lost').position);
+  east.produce('a', 'kept');
+  await expectAfter(1, ['IsthmusPeerLostBatches']);
+  await expectAfter(61, []);
+  one.exit();
+  await expectAfter(7, []);
+  start('three');
+  await expectAfter(1, []);
+  two.stop();
+  start('four');
+  await expectAfter(1, []);
+  await expectAfter(25, []);
 });
 
 /** East sends to west, whose processes each have their own metrics. */

@@ -42,6 +42,8 @@ export class PeerLag<Data, Message extends MessageHashes> {
     let isKnown = !catalog.isBlind && !poller.failsOnUnread && tally.unreadable.size === 0 && !tally.hasDrops;
     let knownLagMs = 0;
     for (const pair of tally.lagging) {
+      // Its owner shows the lag of a borrowed topic. Otherwise steady waits would keep the lag of this node unknown.
+      if (catalog.isOfOtherNode(pair.topic.id.name)) continue;
       // Until its first comparison, a pair has a lag without a known write.
       if (this.#isKnown(pair) || pair.state !== 'starting')
         knownLagMs = Math.max(knownLagMs, this.#knownLagMsOf(pair, nowMs));

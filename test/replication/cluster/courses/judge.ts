@@ -12,6 +12,8 @@ import type { World } from './world.js';
 
 /** The lag of idle topics is the time since their last poll. */
 const IDLE_LAG_MS = 10_000;
+/** One node stores a new sender in the record of the cluster, and the other node reads that record every 5 s. */
+const OTHER_NODE_MS = 7_000;
 
 export class Judge implements Listener {
   readonly complaints = new Set<string>();
@@ -77,10 +79,11 @@ export class Judge implements Listener {
   }
 
   /** The host has deleted this batch, as the replication has allowed at that time. */
-  takeRelease({ memberships }: Host, write: Written, askedAtMs: number): void {
+  takeRelease({ memberships, nodes, site }: Host, write: Written, askedAtMs: number): void {
     for (const { peer, forgottenSinceMs = Infinity } of memberships) {
       if (peer.hasEverHad(write)) continue;
-      if (this.world.isOn('holds') && forgottenSinceMs <= askedAtMs && !write.origin.hasLostCopyAt(write)) {
+      const knownAtMs = nodes ? Math.max(forgottenSinceMs, site.troubledUntilMs) + OTHER_NODE_MS : forgottenSinceMs;
+      if (this.world.isOn('holds') && knownAtMs <= askedAtMs && !write.origin.hasLostCopyAt(write)) {
         this.complain(`a batch is released that a forgotten peer needs: ${textOf(write, peer)}`);
       }
       if (this.drops.isReported(write, peer) && this.isOwed(write, peer)) {

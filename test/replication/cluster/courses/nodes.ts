@@ -142,7 +142,8 @@ export class Nodes {
       ClusterStatus,
       ClusterStatus,
     ];
-    const isSent = (topic: string) => this.#running.some(({ replication }) => replication.topicStatus(topic));
+    const isSent = (topic: string) =>
+      this.#running.some(({ name }) => this.#coordinator.shares.get(name)?.includes(topic));
     const hasGap = !this.site.store.names().every(isSent);
     const problems = [...first.problems, ...second.problems, ...(hasGap ? ['A topic has no sender.'] : [])];
     const peers = first.peers.map((one) => {
