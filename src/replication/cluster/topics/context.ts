@@ -3,6 +3,7 @@ import type { BatchFormat, Layout, RebatchBudget } from '../../send-queue/index.
 import type { ReadHabit } from '../../send-queue/internal.js';
 import type { ClusterClock } from '../clock.js';
 import type { ClusterSettings } from '../settings.js';
+import type { Sharing } from '../sharing.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import type { StoreAccess } from '../store-access.js';
 import type { Described } from '../wire/index.js';
@@ -14,7 +15,7 @@ export interface TopicHooks {
   /** How far the receiver of this process is behind with the jobs of its peers. */
   receiverDelayMs(): number;
   onLoss(peer: string): void;
-  /** A topic is new, or a read has shown another layout. Reads can overtake each other. */
+  /** A topic is new, has come into the share of this node, or a read has shown another layout. Reads can overtake each other. */
   onTopic(topic: TopicId, layout: Layout | undefined): void;
   onGone(topic: TopicId): void;
   onDescribed(topic: TopicId, layout: Layout | undefined, peer: string, described: Described): void;
@@ -34,6 +35,8 @@ export interface Context<Data, Message> {
   readonly clock: ClusterClock;
   /** Each call for a topic goes through `access`. */
   readonly store: Pick<ClusterStore<Data>, 'listTopics' | 'changes'>;
+  /** Undefined if this process sends all topics. */
+  readonly sharing: Sharing | undefined;
   readonly access: StoreAccess<Data>;
   readonly settings: ClusterSettings;
   readonly format: BatchFormat<Data, Message>;
