@@ -1,0 +1,205 @@
+/** The ready store on PostgreSQL within the transactions of an application. */
+import { comparePositions, createLayout, createTopic, deleteTopic } from 'isthmus/replication';
+import type { PostgresStoreOptions } from 'isthmus/replication/postgres';
+import { afterAll, expect, it } from 'vitest';
+import { countBackends } from '../../../../scripts/postgres/faults.js';
+import { query, startPostgres } from '../../../../scripts/postgres/server.js';
+import {
+  batchesOf,
+  CODEC,
+  encode,
+  type KeyedMessage,
+  numbered,
+  readAll,
+  textOf,
+  textsIn,
+} from '../../../replication/ready-store/batches.js';
+import { lifeOf, startPair, writeTo } from '../../../replication/ready-store/cluster.js';
+import { clientAt, FAST, newName, storeAt } from './stage.js';
+
+const server = await startPostgres(FAST);
+afterAll(server.stop);
+
+const SERIALIZATION_FAILURE = { code: '40001' };
+
+async function application(options?: PostgresStoreOptions<KeyedMessage>) {
+  const url = await server.createDatabase(newName());
+  const store = await storeAt(url, options);
+  const client = await clientAt(url);
+  const append = (topic: string, ...texts: readonly string[]) => store.append(topic, batchesOf(...texts), { client });
+  return { url, store, client, append };
+}
+
+it('batches commit and roll back with the transaction of their client, and with its savepoints', async () => {
+  const { store, client, append } = await application();
+  await client.query('BEGIN');
+  await append('orders', 'rolled back');
+  await client.query('ROLLBACK');
+  expect(await store.listTopics()).toEqual([]);
+
+  await client.query('BEGIN');
+  await append('orders', 'first');
+  await client.query('SAVEPOINT attempt');
+  await append('orders', 'undone');
+  await client.query('ROLLBACK TO attempt');
+  const [last] = await append('orders', 'second', 'third');
+  expect(await textsIn(store, 'orders')).toEqual([]);
+  await client.query('COMMIT');
+  expect(await textsIn(store, 'orders')).toEqual(['first', 'second', 'third']);
+  expect((await readAll(store, 'orders')).at(-1)).toMatchObject({ position: last?.position, life: last?.life });
+});
+
+it('an append leaves the settings of the transaction as they were', async () => {
+  const { client, append } = await application();
+  const settings = async () => (await client.query('SELECT name, setting FROM pg_settings')).rows;
+  await client.query("BEGIN; SET LOCAL lock_timeout = '77s'");
+  await client.query('DO $$ BEGIN END $$');
+  const before = await settings();
+  await append('orders', 'order');
+  expect(await settings()).toEqual(before);
+});
+
+it('a refused append leaves the transaction usable', async () => {
+  const { store, client, append } = await application();
+  await client.query('BEGIN');
+  await expect(append('a\0b', 'refused')).rejects.toMatchObject({ code: 'invalidArgument' });
+  await append('orders', 'order');
+  await client.query('COMMIT');
+  expect(await textsIn(store, 'orders')).toEqual(['order']);
+});
+
+it.each([
+  ['REPEATABLE READ', 'an existing topic', ['first']],
+  ['REPEATABLE READ', 'a new topic', []],
+  ['SERIALIZABLE', 'an existing topic', ['first']],
+])(
+  'at %s, an append to %s with an outdated snapshot fails to serialize, and its retry is stored',
+  async (level, _, earlier) => {
+    const { store, client, append } = await application();
+    for (const text of earlier) await writeTo(store, 'orders', text);
+    await client.query(`BEGIN ISOLATION LEVEL ${level}; SELECT 1`);
+    await writeTo(store, 'orders', 'rival');
+    await expect(append('orders', 'outdated')).rejects.toMatchObject(SERIALIZATION_FAILURE);
+    await client.query(`ROLLBACK; BEGIN ISOLATION LEVEL ${level}`);
+    await append('orders', 'retry');
+    await client.query('COMMIT');
+    expect(await textsIn(store, 'orders')).toEqual([...earlier, 'rival', 'retry']);
+  },
+);
+
+it('at REPEATABLE READ, an append does not go into a topic that was deleted after the snapshot', async () => {
+  const { store, client, append } = await application();
+  await writeTo(store, 'orders', 'first');
+  await client.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
+  await deleteTopic(store, 'orders');
+  await expect(append('orders', 'outdated')).rejects.toMatchObject(SERIALIZATION_FAILURE);
+});
+
+it('the calls of the store succeed in a database whose default is SERIALIZABLE', async () => {
+  const name = newName();
+  const url = await server.createDatabase(name);
+  await query(url, `ALTER DATABASE ${name} SET default_transaction_isolation = serializable`);
+  const stores = await Promise.all([1, 2, 3].map(() => storeAt(url)));
+  await Promise.all(
+    stores.map(async (store) => {
+      for (const text of numbered('order', 20)) await writeTo(store, 'orders', text);
+    }),
+  );
+  expect(await textsIn(await storeAt(url), 'orders')).toHaveLength(60);
+});
+
+it('an append waits for the open transaction on its topic, and is stored after it', async () => {
+  const { url, store, client, append } = await application();
+  await client.query('BEGIN');
+  await append('orders', 'first');
+  const waiting = writeTo(store, 'orders', 'third');
+  await expect.poll(async () => (await countBackends(url)).waiting).toBe(1);
+  await append('orders', 'second');
+  await client.query('COMMIT');
+  await waiting;
+  expect(await textsIn(store, 'orders')).toEqual(['first', 'second', 'third']);
+});
+
+it('a long transaction holds up no other topic, and its batch is copied after its late commit', async () => {
+  const { store, client, append } = await application();
+  const { east, west } = await startPair(store, await storeAt(await server.createDatabase(newName())));
+  await east.replication.untilCopied(await east.write('orders', 'early'));
+  await client.query('BEGIN');
+  await append('orders', 'late');
+
+  await west.write('orders', 'waits for the lock');
+  await Promise.all([east.write('mail', 'east'), west.write('invoices', 'west')]);
+  await expect.poll(() => west.texts('mail')).toEqual(['east']);
+  await expect.poll(() => east.texts('invoices')).toEqual(['west']);
+  const token = (await store.changes?.(undefined))?.token;
+
+  await client.query('COMMIT');
+  expect((await store.changes?.(token))?.topics).toContain('orders');
+  await expect.poll(() => west.texts('orders')).toEqual(['early', 'waits for the lock', 'late']);
+  await expect.poll(() => east.texts('orders')).toEqual(['early', 'late', 'waits for the lock']);
+});
+
+it('a trigger appends with the SQL function, and its batches are copied without a call of wake', async () => {
+  const { url, store } = await application();
+  const { east, west } = await startPair(store, await storeAt(await server.createDatabase(newName())));
+  await query(
+    url,
+    `CREATE TABLE orders (id int);
+    CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql AS $$
+      BEGIN PERFORM isthmus.append('orders', convert_to('order ' || NEW.id, 'UTF8')); RETURN NULL; END $$;
+    CREATE TRIGGER announces AFTER INSERT ON orders FOR EACH ROW EXECUTE FUNCTION announce();
+    INSERT INTO orders SELECT generate_series(0, 99)`,
+  );
+  await expect.poll(() => west.texts('orders')).toEqual(numbered('order', 100));
+  await east.write('orders', 'from the program');
+  const stored = await readAll(store, 'orders');
+  const positions = stored.map(({ position }) => position);
+  expect(positions).toEqual(positions.toSorted(comparePositions));
+  expect(stored.map(({ life }) => life)).toEqual(Array(101).fill(await lifeOf(store)));
+});
+
+it.each([
+  ['no topic', "NULL, 'a'", /topic/],
+  ['an empty name', "'', 'a'", /topic/],
+  ['a name of 100,000 characters', "repeat('x', 100000), 'a'", /topic/],
+  ['no batch', "'orders', NULL", /batch/],
+  ['a batch above 8 MiB', "'orders', repeat('x', 8388609)::bytea", /batch/],
+  ['a topic with two segments', "'split', 'a'", /segment|split/],
+])('the SQL function refuses %s', async (_, args, message) => {
+  const { url, store } = await application({ codec: CODEC });
+  await createTopic(store, 'split', createLayout({ segments: 2, buckets: 1, nowMs: 0 }));
+  await expect(query(url, `SELECT isthmus.append(${args})`)).rejects.toThrow(message);
+  expect(await store.listTopics()).toEqual(['split']);
+});
+
+it('an append with a client puts its messages into the segments of their keys', async () => {
+  const { store, client } = await application({ codec: CODEC });
+  await createTopic(store, 'orders', createLayout({ segments: 2, buckets: 1, nowMs: 0 }));
+  await client.query('BEGIN');
+  const writes = await store.append('orders', [encode(numbered('key', 20).map((key) => ({ key, value: '' })))], {
+    client,
+  });
+  await client.query('COMMIT');
+  expect(writes.map(({ segmentId }) => segmentId).sort()).toEqual([0, 1]);
+  for (const segmentId of [0, 1]) expect(await readAll(store, 'orders', segmentId)).toHaveLength(1);
+});
+
+it('the statements of onCopies take effect once, also after it has thrown', async () => {
+  let failures = 1;
+  const { url, store } = await application({
+    async onCopies(client, { topic, origin, batches }) {
+      await client.query('INSERT INTO inbox SELECT $1, $2, unnest($3::text[])', [topic, origin, batches.map(textOf)]);
+      if (topic === 'orders' && failures-- > 0) throw new Error('the application fails');
+    },
+  });
+  await query(url, 'CREATE TABLE inbox (topic text, origin text, body text)');
+  const { east, west } = await startPair(await storeAt(await server.createDatabase(newName())), store);
+  await Promise.all([east.write('orders', 'a', 'b'), east.write('mail', 'c'), west.write('orders', 'own')]);
+  await east.replication.untilAllCopied();
+  expect(failures).toBeLessThan(0);
+  expect(await query(url, 'SELECT * FROM inbox ORDER BY body')).toEqual([
+    { topic: 'orders', origin: 'east', body: 'a' },
+    { topic: 'orders', origin: 'east', body: 'b' },
+    { topic: 'mail', origin: 'east', body: 'c' },
+  ]);
+});
