@@ -37,7 +37,7 @@ export function readOptions(): Options {
   return { rows, rounds: positive('--rounds', values.rounds), warmUp, nodeFlags: values.node };
 }
 
-function positive(flag: string, text: string): number {
+export function positive(flag: string, text: string): number {
   const value = Number(text);
   if (!Number.isFinite(value) || value <= 0) throw new Error(`${flag} is ${text}: must be a number above 0`);
   return value;

@@ -7,8 +7,10 @@ import { promisify } from 'node:util';
 import { findPostgres, type PostgresServer, startPostgres } from './server.js';
 
 /** Takes an installed server of at least this major version. Otherwise installs that version from conda-forge, until `stop`. */
-export async function startNewerPostgres(version: number): Promise<PostgresServer> {
-  const settings = { fsync: 'off' };
+export async function startNewerPostgres(
+  version: number,
+  settings: Readonly<Record<string, string>> = { fsync: 'off' },
+): Promise<PostgresServer> {
   const installed = findPostgres(version);
   if (installed !== undefined) return startPostgres(settings, installed);
 
