@@ -18,6 +18,7 @@ export async function isthmusPair(stage: Stage, nodeFlags: readonly string[]): P
       east: readyLog(eastStore),
       west: readyLog(westStore),
       table: 'isthmus.runs',
+      topicOfRow: '(SELECT topic FROM isthmus.logs WHERE id = NEW.log_id)',
       async prepare() {
         await Promise.all([eastNode.call('open', { url: east.url }), westNode.call('open', { url: west.url })]);
       },

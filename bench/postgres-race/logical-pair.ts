@@ -31,6 +31,7 @@ export async function logicalPair(
     return {
       ...logs,
       table: 'messages',
+      topicOfRow: 'NEW.topic',
       async prepare() {
         if (kind === 'new') await subscribe(west, east, toEast, kind);
         lastRow = Object.values((await east.pool.query(LAST_ROW)).rows[0]);

@@ -6,8 +6,10 @@ import type { Database } from './server.js';
 export interface Pair {
   readonly east: Log;
   readonly west: Log;
-  /** The table of west that gets a row with each copy. Its column `topic` has the name of the topic. */
+  /** The table of west that gets a row with each copy. */
   readonly table: string;
+  /** An expression in SQL for the topic of its row `NEW`. */
+  readonly topicOfRow: string;
   /** The last step after the backlog is written. It is not measured. */
   prepare(): Promise<void>;
   start(): Promise<void>;

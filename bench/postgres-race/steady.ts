@@ -8,8 +8,8 @@ import type { Database } from './server.js';
 const WRITES_PER_SECOND = 100;
 
 /** The worker of a subscription fires only triggers that are enabled always. */
-const triggerOn = (table: string) => `
-  CREATE FUNCTION public.announce() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_notify('arrived', NEW.topic); RETURN NULL; END $$;
+const triggerOn = ({ table, topicOfRow }: Pair) => `
+  CREATE FUNCTION public.announce() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_notify('arrived', ${topicOfRow}); RETURN NULL; END $$;
   CREATE TRIGGER announce AFTER INSERT ON ${table} FOR EACH ROW EXECUTE FUNCTION public.announce();
   ALTER TABLE ${table} ENABLE ALWAYS TRIGGER announce`;
 
@@ -24,7 +24,7 @@ export interface SteadyWriter {
 /** Call it when west has the backlog. */
 export async function startSteadyWriter(pair: Pair, west: Database, load: Load): Promise<SteadyWriter> {
   const listener = await west.pool.connect();
-  await listener.query(`${triggerOn(pair.table)}; LISTEN arrived`);
+  await listener.query(`${triggerOn(pair)}; LISTEN arrived`);
   const sentAtMs = new Map<string | undefined, number>();
   const counts = new Map<number, number>();
   const countOf = (topic: number) => counts.get(topic) ?? load.messages;
