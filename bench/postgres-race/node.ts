@@ -30,7 +30,7 @@ export interface Call {
   readonly values: readonly unknown[];
 }
 
-const TOKEN = 'the token of both clusters in the race';
+const TOKEN = 'the-token-of-both-clusters-in-the-race';
 const server = createServer();
 let opened: Awaited<ReturnType<typeof openStore>> | undefined;
 let running: { readonly replication: ClusterReplication<Uint8Array>; readonly stop: AbortController } | undefined;

@@ -70,7 +70,9 @@ export async function startServer(): Promise<Server> {
 
 /** Its connections stay open, because the CPU time of a process that has ended cannot be left out. */
 function poolOf(url: string, max?: number): pg.Pool {
-  return new pg.Pool({ connectionString: url, application_name: BENCHMARK, idleTimeoutMillis: 0, max });
+  const pool = new pg.Pool({ connectionString: url, application_name: BENCHMARK, idleTimeoutMillis: 0, max });
+  // After a failed trial, the end of the server breaks the idle connections.
+  return pool.on('error', () => undefined);
 }
 
 async function cpuMsOfTree(parent: number, excluded: ReadonlySet<number>): Promise<number> {
