@@ -5,7 +5,7 @@ import { type MessageId, messagesIn, textOf } from './messages.js';
 
 export interface StoredMessage extends StoredRow, MessageId {}
 
-const RUNS = 'SELECT topic, count, frames FROM isthmus.runs ORDER BY last';
+const RUNS = 'SELECT topic, count, frames FROM isthmus.runs JOIN isthmus.logs ON id = log_id ORDER BY last';
 
 export async function storedOn(cluster: string, url: string): Promise<StoredMessage[]> {
   const stored: StoredMessage[] = [];
