@@ -1,7 +1,6 @@
 /** The backlog of one peer. If the store has `backlog`, the pairs that lag are counted, the oldest count first. */
 import { checkInteger, checkObject } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../send-queue/index.js';
-import { layoutOf } from '../records.js';
 import type { SegmentBacklog, TopicReads } from '../store.js';
 import type { Context } from './context.js';
 import { FAR_BEHIND_MS, type Lag } from './lag.js';
@@ -120,7 +119,7 @@ async function sumOf<Data, Message extends MessageHashes>(
 ): Promise<SegmentBacklog | undefined> {
   if (topic.backlog === undefined) return undefined;
   let sum = NO_BACKLOG;
-  for (const segment of layoutOf({ ...pair.topic.id, layout: pair.topic.layout }).segments.values()) {
+  for (const segment of pair.topic.fullLayout.segments.values()) {
     const record = pair.recordOf(segment.segmentId);
     if (record?.state === 'drained') continue;
     const after = record?.confirmed ?? (await loadProgress(topic, pair.progressOwner, segment))?.cursor;

@@ -5,7 +5,6 @@
 
 import { OVERDUE_MS, TICK_MS } from '../../../modules/tasks/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
-import { layoutOf } from '../records.js';
 import type { Urgency } from '../store-access.js';
 import { ByAge } from './by-age.js';
 import type { Catalog } from './catalog.js';
@@ -20,7 +19,7 @@ const JOINED = { fromTopics: 500, ticks: 5 };
 /** The polls out of turn leave this much of the budget to the others. */
 const CALLS_IN_TURN = 3;
 /** A poll that hangs holds up the next polls for so long. A topic for which the host calls `wake` also needs a poll only this often. */
-const SECOND_MS = 1_000;
+const POLL_GAP_MS = 1_000;
 /** One topic in this time shows a store whose list leaves changes out. */
 const SAFETY_NET_MS = 5_000;
 const MOST_DEBT = 200;
@@ -150,7 +149,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
 
   get #isPolling(): boolean {
     const { nowMs } = this.context.clock;
-    return this.#running.values().some(({ isInTurn, sinceMs = nowMs }) => isInTurn && nowMs - sinceMs < SECOND_MS);
+    return this.#running.values().some(({ isInTurn, sinceMs = nowMs }) => isInTurn && nowMs - sinceMs < POLL_GAP_MS);
   }
 
   #turnsFor(calls: number): string[] {
@@ -160,7 +159,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
     for (const { member: name, atMs } of this.#inTurn) {
       if (left <= 0) break;
       const topic = this.catalog.get(name);
-      const canWait = topic !== undefined && this.#woken.has(topic) && elapsedMs + TICK_MS - atMs <= SECOND_MS;
+      const canWait = topic !== undefined && this.#woken.has(topic) && elapsedMs + TICK_MS - atMs <= POLL_GAP_MS;
       if (!this.catalog.names.has(name)) this.#inTurn.delete(name);
       else if (!canWait && this.#underWay(name) === undefined) {
         left -= this.#callsFor(name);
@@ -213,7 +212,7 @@ export class ChangePoller<Data, Message extends MessageHashes> {
   #callsFor(name: string): number {
     const topic = this.catalog.get(name);
     if (topic === undefined) return 2;
-    const segments = layoutOf({ ...topic.id, layout: topic.layout }).active.length;
+    const segments = topic.fullLayout.active.length;
     const loops = topic.pairs.filter((pair) => pair.open !== undefined).length;
     const sharedReads = loops > 0 && loops === topic.pairs.length ? 0 : segments;
     return 1 + sharedReads + loops * (1 + segments);

@@ -23,6 +23,7 @@ import {
   withView,
 } from '../../send-queue/internal.js';
 import { assert } from '../assert.js';
+import { SECOND_MS } from '../intervals.js';
 import type { LinkDestination } from '../link/index.js';
 import { readFacts } from '../records.js';
 import type { TopicReads } from '../store.js';
@@ -38,7 +39,6 @@ import { firstRecords, loadAllProgress, type ProgressOwner } from './stored-prog
 /** A topic that gets further writes during so many round trips in a row needs a loop, which has several requests in flight. */
 const MAX_ROUNDS = 3;
 const READ_PATIENCE_MS = 5_000;
-const SECOND_MS = 1_000;
 
 /** A pair, as its direct send sees it. */
 interface SendingPair<Data, Message> {

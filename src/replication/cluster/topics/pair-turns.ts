@@ -1,5 +1,6 @@
 /** Decides when the pairs of one peer get their turns, in which they send directly, or have a loop. */
 import type { MessageHashes } from '../../send-queue/index.js';
+import { SECOND_MS } from '../intervals.js';
 import { URGENCIES, type Urgency } from '../store-access.js';
 import type { Context } from './context.js';
 import type { Pair } from './pair.js';
@@ -11,7 +12,6 @@ const MAX_TURNS: Readonly<Record<Urgency, number>> = { urgent: 2_048, background
 const TURN_MS = 5_000;
 /** A pair that still waits for the memory or the link keeps its place for longer. At the end of the line, it could miss each turn. */
 const UNSERVED_TURN_MS = 30_000;
-const SECOND_MS = 1_000;
 
 interface Line<Member> {
   readonly waiting: Set<Member>;

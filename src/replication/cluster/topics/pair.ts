@@ -5,7 +5,6 @@ import type { MessageHashes, Segment } from '../../send-queue/index.js';
 import { type BatchBlockage, recordIn, type SegmentRecord } from '../../send-queue/internal.js';
 import { assert } from '../assert.js';
 import type { TopicPeerStatus } from '../peer-status.js';
-import { layoutOf } from '../records.js';
 import type { Urgency } from '../store-access.js';
 import { type Creation, creationOf, describeRefusal, type Refusal } from '../wire/index.js';
 import { DirectSend } from './direct-send.js';
@@ -191,7 +190,7 @@ export class Pair<Data, Message extends MessageHashes> {
   /** A topic that the receiver has just created has only copies. So it needs no turn until a look finds a write. */
   start(isReceived: boolean): void {
     const { topic, sender } = this;
-    if (isReceived && isFirstLayout(layoutOf({ ...topic.id, layout: topic.layout }))) {
+    if (isReceived && isFirstLayout(topic.fullLayout)) {
       this.records = firstRecords(this.progressOwner, topic, sender.context.settings);
       sender.checker.takeNamed(this);
       return this.park();
@@ -301,7 +300,7 @@ export class Pair<Data, Message extends MessageHashes> {
     assert(this.#state.type === 'queued' && this.#mayStart, 'a pair gets a turn only while it waits for one');
     const isSimple =
       records.length === 0
-        ? isFirstLayout(layoutOf({ ...topic.id, layout: topic.layout }))
+        ? isFirstLayout(topic.fullLayout)
         : recordsToSend(records, this.lag?.segmentIds) !== undefined;
     if (this.#state.needsLoop || !isSimple) return this.#openLoop();
     const turn = new DirectSend(this);

@@ -9,7 +9,6 @@ import {
   reasonNotCopied,
   type SegmentRecord,
 } from '../../send-queue/internal.js';
-import { layoutOf } from '../records.js';
 import type { WaitOptions } from '../replication.js';
 import type { TopicId, TopicReads } from '../store.js';
 import type { Catalog } from './catalog.js';
@@ -157,8 +156,7 @@ export class WriteWait<Data, Message extends MessageHashes> {
     const { catalog, errand, write } = this;
     const { name, generation } = write.topic;
     const known = catalog.get(name);
-    const hasSegment = ({ id, layout }: Topic<Data, Message>) =>
-      layoutOf({ ...id, layout }).segments.has(write.segmentId);
+    const hasSegment = ({ fullLayout }: Topic<Data, Message>) => fullLayout.segments.has(write.segmentId);
     // The write can be the first sign of a new life, in which the confirmed positions mean nothing.
     if (known?.id.generation === generation && known.life === write.life && hasSegment(known)) return known;
     if (!catalog.names.has(name)) await errand.follow(catalog.listNow());
