@@ -44,6 +44,8 @@ export async function prepareSchema(connections: Connections, name: string): Pro
       found = await look(query, connections.settings, name);
     }
     await checkTables(query, connections.settings, name, found);
+    // Otherwise a transaction of the application could store the life, and all topics would wait for its commit.
+    await query(`${connections.settings}; SELECT "${name}".present_life()`);
   });
 }
 

@@ -115,14 +115,12 @@ it('processes that find a restored store at the same time all name one life', as
   expect([...new Set(lives)]).toEqual([expect.any(String)]);
 });
 
-it('an open transaction that has made the first write after a restore holds up no other topic', async () => {
+it('an open transaction that has made the first write of a new store holds up no other topic', async () => {
   const url = await server.createDatabase(newName());
   const store = await storeAt(url);
-  await backUpTables(url, 'isthmus').then(run);
   const client = await clientAt(url);
   await client.query("BEGIN; SELECT isthmus.append('orders', 'late')");
   const { life } = await writeTo(store, 'mail', 'early');
   await client.query('COMMIT');
-  expect(life).toEqual(expect.any(String));
-  expect(await storedLives(url)).toEqual([expect.any(String)]);
+  expect(await storedLives(url)).toEqual([life]);
 });
