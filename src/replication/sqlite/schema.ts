@@ -5,6 +5,7 @@ import { checkVersion, IsthmusError, show } from '../../modules/errors.js';
 const VERSION = 1;
 /** The letters "Isth". */
 const APPLICATION_ID = 0x49_73_74_68;
+const TABLES = ['ready_store', 'topics', 'topic_records', 'logs', 'runs'];
 
 const CREATE = `
   PRAGMA application_id = ${APPLICATION_ID};
@@ -46,7 +47,7 @@ const CREATE = `
 const IDENTIFY = `SELECT application_id, user_version, (SELECT count(*) FROM sqlite_schema) AS objects
   FROM pragma_application_id, pragma_user_version`;
 
-/** Returns false for an empty database. Throws for the database of another program, and for a later version. */
+/** Returns false for an empty database. Throws for the database of another program, for a later version, and for a missing table. */
 export function hasSchema(connection: DatabaseSync, file: string): boolean {
   const found = connection.prepare(IDENTIFY).get();
   if (found?.application_id === 0 && found.objects === 0) return false;
@@ -55,6 +56,12 @@ export function hasSchema(connection: DatabaseSync, file: string): boolean {
     throw new IsthmusError('invalidState', `the file ${show(file)} is the database of another program: ${rule}`);
   }
   checkVersion(`the store in the file ${show(file)}`, found.user_version, VERSION);
+  const tables = connection.prepare('SELECT name FROM sqlite_schema').all();
+  const missing = TABLES.filter((table) => !tables.some(({ name }) => name === table));
+  if (missing.length > 0) {
+    const damage = `the store in the file ${show(file)} lacks the tables ${show(missing)}`;
+    throw new IsthmusError('invalidState', `${damage}: restore the file as a whole`);
+  }
   return true;
 }
 
