@@ -15,18 +15,24 @@ export type Value = string | number | boolean | Uint8Array;
 /** Returns the rows of the last statement of the text. Only a text with one statement can have values. */
 export type Query = (text: string, values?: readonly Value[]) => Promise<Row[]>;
 
-export interface Borrowed {
-  readonly client: pg.PoolClient;
+export interface Session {
   readonly query: Query;
+  /** Runs a COPY TO STDOUT. The bytes of a row are valid only while `onRow` runs. */
+  readonly copy: (text: string, onRow: (row: Buffer) => void) => Promise<void>;
+}
+
+export interface Borrowed extends Session {
+  readonly client: pg.PoolClient;
   /** A connection that is not `isClean` is closed, which ends its transaction. */
   release(isClean: boolean): void;
 }
 
-export class Connections {
+export class Connections implements Session {
   /** The start of a transaction. It is durable and sees the last commits, whatever the defaults of the server are. */
   readonly settings: string;
 
   constructor(
+    private readonly driver: typeof pg,
     private readonly pool: ClientPool,
     readonly timeoutMs: number,
   ) {
@@ -43,6 +49,7 @@ export class Connections {
     return {
       client,
       query: (text, values) => this.inTime(queryOn(client)(text, values)),
+      copy: (text, onRow) => this.inTime(copyOn(this.driver, client, text, onRow)),
       release: (isClean) => (isClean ? client.off('error', ignoreError).release() : close(client)),
     };
   }
@@ -61,6 +68,8 @@ export class Connections {
 
   /** Runs a statement that commits by itself. It must set its own `lock_timeout`. */
   readonly query: Query = (text, values) => this.use(({ query }) => query(text, values));
+
+  readonly copy: Session['copy'] = (text, onRow) => this.use(({ copy }) => copy(text, onRow));
 
   /** Runs statements without values as one transaction, in one round trip. */
   script(text: string): Promise<Row[]> {
@@ -89,6 +98,15 @@ export function queryOn(client: Pick<pg.ClientBase, 'query'>): Query {
     });
     return [results].flat().at(-1)?.rows ?? [];
   };
+}
+
+function copyOn(driver: typeof pg, client: pg.ClientBase, text: string, onRow: (row: Buffer) => void): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const query = new driver.Query({ text }, (error) => (error ? reject(error) : resolve()));
+    const handleCopyData = ({ chunk }: { readonly chunk: Buffer }): void => onRow(chunk);
+    // The client of a wrapper can return a promise.
+    Promise.resolve(client.query(Object.assign(query, { handleCopyData }))).catch(reject);
+  });
 }
 
 /** The JSON in the column `result` of the only row. */

@@ -16,14 +16,13 @@ const SNAPSHOT = /^\d+:\d+:[\d,]*$/;
 export interface Parts {
   readonly connections: Connections;
   readonly place: Place;
-  readonly literal: (text: string) => string;
   readonly copiesHook: CopiesHook | undefined;
 }
 
 export function databaseOf(parts: Parts): Omit<Database, 'listen' | 'close'> {
-  const { connections, place, literal } = parts;
-  const { schema } = place;
-  const locks = new Locks(connections, schema, literal);
+  const { connections, place } = parts;
+  const { schema, literal } = place;
+  const locks = new Locks(connections, place);
   const select = async <Result>(text: string): Promise<Result> => resultOf(await connections.script(text));
   const list = <Element>(element: string, from: string): Promise<Element[]> =>
     select(`SELECT coalesce(json_agg(${element}), '[]') AS result FROM ${from}`);
@@ -59,7 +58,7 @@ export function databaseOf(parts: Parts): Omit<Database, 'listen' | 'close'> {
 function sharedStatements({ connections, place, copiesHook }: Parts): Statements {
   const { timeoutMs } = connections;
   const limits = { readMs: timeoutMs, writeMs: Math.min(SHARED_WAIT_MS, timeoutMs) };
-  const statements = statementsOn(connections.query, place, limits);
+  const statements = statementsOn(connections, place, limits);
   const isOfOneTopic = (error: unknown): boolean => OF_ONE_TOPIC.test(stateOf(error) ?? '');
 
   const write: Statements['write'] = async (changes) => {
@@ -70,7 +69,7 @@ function sharedStatements({ connections, place, copiesHook }: Parts): Statements
       }
       return await connections.use(async (borrowed) => {
         await borrowed.query(`BEGIN; ${connections.settings}`);
-        const areStored = await statementsOn(borrowed.query, place, limits).write(changes);
+        const areStored = await statementsOn(borrowed, place, limits).write(changes);
         isInHook = true;
         await copiesHook(borrowed, changes, areStored);
         isInHook = false;
@@ -102,7 +101,8 @@ async function lockedOn({ place, copiesHook }: Parts, locks: Locks, topic: strin
     });
   }
   const query: typeof borrowed.query = (text, values) => whileOpen(() => borrowed.query(text, values));
-  const statements = statementsOn(query, place);
+  const copy: typeof borrowed.copy = (text, onRow) => whileOpen(() => borrowed.copy(text, onRow));
+  const statements = statementsOn({ query, copy }, place);
 
   return {
     ...statements,
@@ -131,8 +131,8 @@ async function lockedOn({ place, copiesHook }: Parts, locks: Locks, topic: strin
  * A token is the life and a snapshot, so a transaction that commits late is not missed. A restore can bring ids of transactions from another
  * server, and those count only when this server has reached them.
  */
-async function changesSince({ connections, place, literal }: Parts, since: string | undefined): Promise<StoreChanges> {
-  const { schema } = place;
+async function changesSince({ connections, place }: Parts, since: string | undefined): Promise<StoreChanges> {
+  const { schema, literal } = place;
   const [life = '', snapshot = ''] = since?.split('/') ?? [];
   const names = `SELECT coalesce(json_agg(name), '[]') FROM ${schema}.topics
     WHERE NOT pg_visible_in_snapshot(changed, ${literal(snapshot)}) AND pg_visible_in_snapshot(changed, now)`;

@@ -2,6 +2,7 @@
 import { show } from '../../modules/errors.js';
 import { ConcurrencyLimit, systemClock, withTimeLimit } from '../../platform/index.js';
 import { type Borrowed, type Connections, resultOf } from './connections.js';
+import type { Place } from './statements.js';
 
 /** Most locks are free within this time, so a first try does not stand behind the topics of a long transaction. */
 const FIRST_WAIT_MS = 100;
@@ -13,8 +14,7 @@ export class Locks {
 
   constructor(
     private readonly connections: Connections,
-    private readonly schema: string,
-    private readonly literal: (text: string) => string,
+    private readonly place: Place,
   ) {}
 
   /** Returns a connection whose open transaction has the lock. */
@@ -33,12 +33,13 @@ export class Locks {
   }
 
   async #try(topic: string, waitMs: number): Promise<Borrowed | undefined> {
-    const { connections, schema } = this;
+    const { connections } = this;
+    const { schema, literal } = this.place;
     const borrowed = await connections.borrow();
     try {
       const rows = await borrowed.query(`BEGIN; ${connections.settings};
         SET LOCAL lock_timeout = ${Math.min(waitMs, Math.floor(connections.timeoutMs / 2))};
-        SELECT to_json(${schema}.await_topic(${this.literal(topic)})) AS result, set_config('lock_timeout', '0', true)`);
+        SELECT to_json(${schema}.await_topic(${literal(topic)})) AS result, set_config('lock_timeout', '0', true)`);
       if (resultOf<boolean>(rows)) return borrowed;
       await borrowed.query('ROLLBACK');
     } catch (error) {

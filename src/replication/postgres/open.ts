@@ -44,11 +44,11 @@ export async function openPostgresStore<Message extends MessageHashes = MessageH
   if (onCopies !== undefined) checkFunction('options.onCopies', onCopies);
 
   const driver = await loadDriver();
-  const connections = new Connections(pool, timeoutMs);
+  const connections = new Connections(driver, pool, timeoutMs);
   await prepareSchema(connections, schema);
-  const place = { schema: `"${schema}"`, sender: randomUUID() };
+  const place = { schema: `"${schema}"`, sender: randomUUID(), literal: literalQuoter(driver) };
   const copiesHook = onCopies && copiesHookOf(connections, onCopies);
-  const parts: Parts = { connections, place, literal: literalQuoter(driver), copiesHook };
+  const parts: Parts = { connections, place, copiesHook };
 
   /** The functions that end the listeners and the leases of this store. */
   const ends = new Set<() => Promise<void>>();

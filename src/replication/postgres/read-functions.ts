@@ -39,52 +39,42 @@ export function readFunctionsIn(schema: string): string {
       FROM jsonb_array_elements(keys) AS asked);
   END $$;
 
-  -- All statements of a stable function see one moment, so deleted_up_to fits the runs.
+  -- A row with the count 0 ends the runs of each query, and has deleted_up_to. All statements of a stable function see one moment.
   CREATE FUNCTION ${schema}.read_runs(queries jsonb)
-  RETURNS TABLE (deleted bigint, headers json, data text) LANGUAGE plpgsql STABLE ${BY_INDEX} AS $$
+  RETURNS TABLE (run_last bigint, run_count int, run_origin text, run_life text, run_frames bytea)
+  LANGUAGE plpgsql STABLE ${BY_INDEX} SET work_mem = '64MB' AS $$
   DECLARE
     query record;
-    run record;
-    found_log bigint;
-    page_start bigint;
-    page_end bigint;
     batches bigint;
     bytes bigint;
     all_bytes bigint := 0;
   BEGIN
     FOR query IN
-      SELECT * FROM jsonb_to_recordset(queries)
-        AS (topic text, "segmentId" int, after bigint, "maxBatches" int, "maxBytes" int, "ignoresCopyData" boolean)
+      SELECT id, deleted_up_to, after, starts_after, "maxBatches", "maxBytes", "ignoresCopyData"
+      FROM jsonb_to_recordset(queries)
+        AS asked (topic text, "segmentId" int, after bigint, "maxBatches" int, "maxBytes" int, "ignoresCopyData" boolean)
+      LEFT JOIN ${schema}.logs ON logs.topic = asked.topic AND segment_id = "segmentId"
     LOOP
-      -- The index keeps the entries of deleted runs until a vacuum, so the scan begins after them.
-      SELECT id, deleted_up_to, greatest(starts_after, query.after) INTO found_log, deleted, page_start FROM ${schema}.logs
-        WHERE topic = query.topic AND segment_id = query."segmentId";
-      page_end := NULL;
       batches := 0;
       bytes := 0;
-      FOR run IN
-        SELECT last, count, CASE WHEN origin IS NULL OR NOT query."ignoresCopyData"
-          THEN octet_length(frames) - count * ${HEADER_BYTES} ELSE 0 END AS size
-        FROM ${schema}.runs WHERE log_id = found_log AND last > page_start ORDER BY last
+      -- The index keeps the entries of deleted runs until a vacuum, so the scan begins after them.
+      FOR run_last, run_count, run_origin, run_life, run_frames IN
+        SELECT last, count, origin, life::text, CASE WHEN origin IS NULL OR NOT query."ignoresCopyData" THEN frames ELSE '' END
+        FROM ${schema}.runs WHERE log_id = query.id AND last > greatest(query.after, query.starts_after) ORDER BY last
       LOOP
-        page_end := run.last;
-        batches := batches + least(run.count, run.last - query.after);
-        IF run.last - run.count >= query.after THEN bytes := bytes + run.size; END IF;
+        RETURN NEXT;
+        batches := batches + least(run_count, run_last - query.after);
+        IF run_last - run_count >= query.after THEN
+          bytes := bytes + greatest(0, octet_length(run_frames) - run_count * ${HEADER_BYTES});
+        END IF;
         EXIT WHEN batches >= query."maxBatches" OR bytes >= query."maxBytes";
       END LOOP;
 
-      headers := NULL;
-      data := NULL;
-      IF page_end IS NOT NULL THEN
-        SELECT json_build_array(array_agg(last), array_agg(count), array_agg(origin), array_agg(life)),
-          encode(string_agg(frames, '') FILTER (WHERE origin IS NULL OR NOT query."ignoresCopyData"), 'hex')
-        INTO headers, data
-        FROM (
-          SELECT * FROM ${schema}.runs WHERE log_id = found_log AND last > page_start AND last <= page_end ORDER BY last
-        ) AS page;
-      END IF;
+      run_last := query.deleted_up_to;
+      run_count := 0;
+      run_frames := NULL;
       RETURN NEXT;
-      all_bytes := all_bytes + bytes;
+      all_bytes := all_bytes + bytes + batches * ${HEADER_BYTES};
       EXIT WHEN all_bytes >= ${READ_BYTES};
     END LOOP;
   END $$;
@@ -96,8 +86,8 @@ export function readFunctionsIn(schema: string): string {
         SELECT json_build_object(
           'batches', log.own_batches - (run.own_batches - count),
           'frameBytes', log.own_bytes - (run.own_bytes - octet_length(frames)),
-          'first', json_build_object('last', run.last, 'count', count),
-          'firstFrames', CASE WHEN count > 1 THEN encode(frames, 'hex') ELSE '' END)
+          'first', json_build_object(
+            'last', run.last, 'count', count, 'frames', CASE WHEN count > 1 THEN encode(frames, 'hex') ELSE '' END))
         FROM ${schema}.runs AS run
         WHERE log_id = log.id AND run.last > query.after AND origin IS NULL ORDER BY run.last LIMIT 1)))
       FROM jsonb_to_recordset(queries) AS query (topic text, "segmentId" int, after bigint)

@@ -30,7 +30,8 @@ export function channelOf(schema: string): string {
 
 /** `name` consists of letters, digits and underscores. */
 export async function prepareSchema(connections: Connections, name: string): Promise<void> {
-  await connections.use(async ({ query }) => {
+  await connections.use(async ({ client, query }) => {
+    if ('native' in client) refuse('the pool is of pg.native, which cannot read a binary COPY: must be a pg.Pool');
     let found = await look(query, connections.settings, name);
     checkServer(found);
     if (found.tables?.ready_store === undefined) {

@@ -15,7 +15,7 @@ export interface Lease extends TopicShare {
   leave(): Promise<void>;
 }
 
-export function takeShare({ connections, place: { schema }, literal }: Parts, name: string): Lease {
+export function takeShare({ connections, place: { schema, literal } }: Parts, name: string): Lease {
   const id = randomUUID();
   const nodes = `(SELECT coalesce(json_agg(json_build_object('id', id, 'name', name) ORDER BY id), '[]')
     FROM ${schema}.nodes WHERE expires_at > clock_timestamp())`;

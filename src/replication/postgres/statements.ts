@@ -5,11 +5,11 @@ import type {
   LogEnd,
   Part,
   RunsBacklog,
-  RunsPage,
   Statements,
   TopicHead,
 } from '../ready-store/index.js';
-import { DURABLE, type Query, type Row, resultOf, type Value } from './connections.js';
+import { DURABLE, type Query, resultOf, type Session, type Value } from './connections.js';
+import { readPages } from './pages.js';
 
 /** What all statements of one store share. */
 export interface Place {
@@ -17,6 +17,8 @@ export interface Place {
   readonly schema: string;
   /** Marks the notifications of this store, which it does not need. */
   readonly sender: string;
+  /** Quotes a text. */
+  literal(text: string): string;
 }
 
 /** How long statements wait for a lock. Without these limits, those of the open transaction hold. */
@@ -26,12 +28,13 @@ export interface LockLimits {
 }
 
 type HeadColumns = [exists: boolean, generation: number, layout: string | null, life: string];
-type RunColumns = [lasts: number[], counts: number[], origins: (string | null)[], lives: (string | null)[]];
-type TextEnd = Omit<LogEnd, 'backlog'> & {
-  backlog: (Omit<RunsBacklog, 'firstFrames'> & { firstFrames: string }) | null;
-};
 
-export function statementsOn(query: Query, { schema, sender }: Place, limits?: LockLimits): Statements {
+interface TextEnd extends Omit<LogEnd, 'backlog'> {
+  readonly backlog: (Omit<RunsBacklog, 'first'> & { first: { last: number; count: number; frames: string } }) | null;
+}
+
+export function statementsOn({ query, copy }: Session, place: Place, limits?: LockLimits): Statements {
+  const { schema, sender, literal } = place;
   // PostgreSQL evaluates such a condition once, before the function begins.
   const before = (...settings: string[]) => `WHERE (SELECT concat(${settings.join(', ')})) IS NOT NULL`;
   const waitingFor = (ms: number) => `set_config('lock_timeout', '${ms}', true)`;
@@ -44,8 +47,7 @@ export function statementsOn(query: Query, { schema, sender }: Place, limits?: L
     heads: async (topics) => (await read<HeadColumns>('read_heads', topics)).map(headOf),
     records: (keys) => read('read_records', keys),
     ends: async (queries) => (await read<TextEnd>('read_ends', queries)).map(endOf),
-    runs: async (queries) =>
-      (await query(`SELECT * FROM ${schema}.read_runs($1) ${forRead}`, [JSON.stringify(queries)])).map(pageOf),
+    runs: (queries) => readPages(copy, `SELECT * FROM ${schema}.read_runs(${literal(JSON.stringify(queries))}) ${forRead}`),
     write: async (changes) =>
       resultOf(await query(`SELECT ${schema}.write_changes($1, $2) AS result ${forWrite}`, valuesOf(changes))),
     append: async (appends) =>
@@ -88,16 +90,7 @@ function headOf([exists, generation, layout, life]: HeadColumns): TopicHead {
 }
 
 function endOf({ last, backlog }: TextEnd): LogEnd {
-  return { last, backlog: backlog && { ...backlog, firstFrames: Buffer.from(backlog.firstFrames, 'hex') } };
-}
-
-function pageOf({ deleted, headers, data }: Row): RunsPage {
-  const [lasts, counts, origins, lives]: RunColumns = headers ? JSON.parse(headers) : [[], [], [], []];
-  const runs = lasts.map((last, i) => ({
-    last,
-    count: counts[i] ?? 0,
-    origin: origins[i] ?? null,
-    life: lives[i] ?? null,
-  }));
-  return { runs, frames: Buffer.from(data ?? '', 'hex'), deletedUpTo: deleted ? Number(deleted) : null };
+  if (backlog === null) return { last, backlog };
+  const first = { ...backlog.first, frames: Buffer.from(backlog.first.frames, 'hex') };
+  return { last, backlog: { ...backlog, first } };
 }

@@ -38,13 +38,13 @@ export interface Run {
   readonly origin: string | null;
   /** Null for copies. */
   readonly life: string | null;
+  /** With `ignoresCopyData`, they are empty for copies. */
+  readonly frames: Uint8Array;
 }
 
 /** The runs that end after a position. They reach the limits of the query, unless the log ends before. */
 export interface RunsPage {
   readonly runs: readonly Run[];
-  /** The frames of all these runs. With `ignoresCopyData`, those of copies are left out. */
-  readonly frames: Uint8Array;
   readonly deletedUpTo: number | null;
 }
 
@@ -66,9 +66,8 @@ export interface LogEnd {
 export interface RunsBacklog {
   readonly batches: number;
   readonly frameBytes: number;
-  readonly first: Pick<Run, 'last' | 'count'>;
-  /** The frames of the first run, if it has several batches. */
-  readonly firstFrames: Uint8Array;
+  /** Its frames may be empty if it has only one batch. */
+  readonly first: Pick<Run, 'last' | 'count' | 'frames'>;
 }
 
 /** New batches for the end of one log. */

@@ -55,10 +55,10 @@ export function batchesOf(frames: Uint8Array): Uint8Array[] {
 /** Returns the batches that the query asks for. The first one may exceed `maxBytes`. */
 export function unpack(page: RunsPage, query: RunsQuery): SegmentRead<Uint8Array> {
   const deletedUpTo = page.deletedUpTo === null ? undefined : positionOf(page.deletedUpTo);
-  const reader = new FrameReader(page.frames);
   const batches: StoredBatch<Uint8Array>[] = [];
   let bytes = 0;
-  for (const { last, count, origin, life } of page.runs) {
+  for (const { last, count, origin, life, frames } of page.runs) {
+    const reader = new FrameReader(frames);
     const isCopy = origin !== null;
     const hasFrames = !(isCopy && query.ignoresCopyData);
     for (let number = last - count + 1; number <= last; number++) {
@@ -78,9 +78,9 @@ export function unpack(page: RunsPage, query: RunsQuery): SegmentRead<Uint8Array
 /** Leaves out the batches of the first run that are not after the position. */
 export function backlogAfter(backlog: RunsBacklog | null, after: number): SegmentBacklog {
   if (backlog === null) return { batches: 0, bytes: 0, oldestAtMs: undefined };
-  const { batches, frameBytes, first, firstFrames } = backlog;
+  const { batches, frameBytes, first } = backlog;
   const start = first.last - first.count + 1;
-  const passed = batchesOf(firstFrames).slice(0, Math.max(0, after + 1 - start));
+  const passed = batchesOf(first.frames).slice(0, Math.max(0, after + 1 - start));
   const passedBytes = passed.reduce((sum, batch) => sum + batch.length, 0);
   return {
     batches: batches - passed.length,

@@ -71,7 +71,7 @@ export function pagesOf(connection: Connection, queries: readonly RunsQuery[]): 
   for (const query of queries) {
     const page = pageOf(connection, query);
     pages.push(page);
-    bytes += page.frames.length;
+    for (const { frames } of page.runs) bytes += frames.length;
     if (bytes >= READ_BYTES) break;
   }
   return pages;
@@ -82,16 +82,16 @@ function pageOf(connection: Connection, query: RunsQuery): RunsPage {
   const log = logOf(connection, topic, segmentId);
   const text = `SELECT last, count, origin, life, iif(origin IS NULL OR NOT ?, frames, x'') AS frames
     FROM runs WHERE log_id = ? AND last > ? ORDER BY last`;
-  const runs: (Run & { readonly frames: Uint8Array })[] = [];
+  const runs: Run[] = [];
   let batches = 0;
   let bytes = 0;
-  for (const run of connection.iterate<(typeof runs)[number]>(text, Number(ignoresCopyData), log?.id ?? null, after)) {
+  for (const run of connection.iterate<Run>(text, Number(ignoresCopyData), log?.id ?? null, after)) {
     runs.push(run);
     batches += Math.min(run.count, run.last - after);
     if (run.last - run.count >= after) bytes += Math.max(0, run.frames.length - run.count * HEADER_BYTES);
     if (batches >= maxBatches || bytes >= maxBytes) break;
   }
-  return { runs, frames: Buffer.concat(runs.map(({ frames }) => frames)), deletedUpTo: log?.deleted_up_to ?? null };
+  return { runs, deletedUpTo: log?.deleted_up_to ?? null };
 }
 
 interface FirstOwnRun {
@@ -112,7 +112,7 @@ export function endOf(connection: Connection, { topic, segmentId, after }: EndQu
   if (first === undefined) return { last: log.last, backlog: null };
   const batches = log.own_batches - first.batches_before;
   const frameBytes = log.own_bytes - first.bytes_before;
-  return { last: log.last, backlog: { batches, frameBytes, first, firstFrames: first.frames } };
+  return { last: log.last, backlog: { batches, frameBytes, first } };
 }
 
 export function namesOf(connection: Connection, condition: string, ...values: number[]): string[] {

@@ -24,7 +24,7 @@ type Appends = typeof anyAppends extends fc.Arbitrary<infer Value> ? Value : nev
 
 /** The rows that a database stores for these appends, and each batch with its position. */
 function logOf(appends: Appends) {
-  const rows: (Run & { readonly frames: Uint8Array })[] = [];
+  const rows: Run[] = [];
   const batches = [];
   let last = 0;
   for (const { origin, gap, entries } of appends) {
@@ -73,8 +73,10 @@ it('a read returns the batches after its position, up to its limits, and always 
       const { rows, batches } = logOf(appends);
       const after = batches[choice % (batches.length + 1)]?.number ?? -1;
       const runs = rows.filter(({ last }) => last > after);
-      const loaded = runs.filter(({ origin }) => origin === null || !limit.ignoresCopyData);
-      const page = { runs, frames: Buffer.concat(loaded.map(({ frames }) => frames)), deletedUpTo: null };
+      const loaded = runs.map((run) =>
+        run.origin !== null && limit.ignoresCopyData ? { ...run, frames: new Uint8Array() } : run,
+      );
+      const page = { runs: loaded, deletedUpTo: null };
       const read = unpack(page, { topic: 'orders', segmentId: 0, after, ...limit });
 
       const later = batches
@@ -106,8 +108,7 @@ it('a backlog counts the local batches after its position, also within a run', (
       const ofRuns = first && {
         batches: runs.reduce((sum, { count }) => sum + count, 0),
         frameBytes: runs.reduce((sum, { frames }) => sum + frames.length, 0),
-        first,
-        firstFrames: first.count > 1 ? first.frames : new Uint8Array(),
+        first: first.count > 1 ? first : { ...first, frames: new Uint8Array() },
       };
       const later = batches.filter(({ number, isCopy }) => number > after && !isCopy);
       expect(backlogAfter(ofRuns ?? null, after)).toEqual({
