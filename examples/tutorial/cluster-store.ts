@@ -1,16 +1,15 @@
 /** The store, as isthmus sees it. isthmus sends, receives and changes layouts through these functions. */
-import {
-  type ClusterStore,
-  comparePositions,
-  type ReadLimit,
-  type SegmentRead,
-  type SourcePosition,
-  type TopicFacts,
-  type TopicWrites,
+import type {
+  ClusterStore,
+  ReadLimit,
+  SegmentRead,
+  SourcePosition,
+  StoredBatch,
+  TopicFacts,
+  TopicWrites,
 } from 'isthmus/replication';
 import type { Cluster } from './cluster.js';
-import type { Batch } from './message.js';
-import type { IsWanted } from './read-pages.js';
+import { type Batch, format } from './message.js';
 import { deletedUpTo, endsAt, newLayout, type TopicReader, type TopicWriter } from './topic.js';
 
 /** Keeps the records of isthmus apart from the broker's own rows of a topic. */
@@ -67,7 +66,7 @@ async function factsOf(topic: TopicReader): Promise<TopicFacts> {
   return { ...(await topic.facts()), life };
 }
 
-/** Returns the next batches after a position. */
+/** Returns the next batches after a position. It stops at the limit of bytes, but always returns the first batch. */
 async function read(
   topic: TopicWriter,
   segmentId: number,
@@ -75,10 +74,16 @@ async function read(
   limit: ReadLimit,
 ): Promise<SegmentRead<Batch>> {
   const segment = await topic.segment(segmentId);
-  const isNew: IsWanted = ({ position }) => after === undefined || comparePositions(position, after) > 0;
-  const batches = (await topic.batches(segmentId, segment, isNew, limit)).map(({ position, origin, life, batch }) => {
-    return { position, data: batch, stamp: batch.stamp, isCopy: origin !== topic.cluster, life };
-  });
+  const start = await topic.indexAfter(segmentId, after);
+  const end = Math.min(segment.length, start + limit.maxBatches);
+  const batches: StoredBatch<Batch>[] = [];
+  let bytes = 0;
+  for (let index = start; index < end; index++) {
+    const { position, origin, life, batch } = await topic.batch(segmentId, index);
+    bytes += format.sizeOf(batch);
+    if (index > start && bytes > limit.maxBytes) break;
+    batches.push({ position, data: batch, stamp: batch.stamp, isCopy: origin !== topic.cluster, life });
+  }
   // With `deletedUpTo`, isthmus can name each batch that was deleted before a peer had it.
   return { batches, deletedUpTo: deletedUpTo(segment) };
 }

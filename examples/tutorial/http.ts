@@ -2,11 +2,10 @@
  * Carries the requests of a broker over HTTP, as `POST /CLUSTER/METHOD`. The body is a list of arguments in JSON, except for `receive`.
  * It has neither TLS nor authentication.
  */
-import { createServer, type IncomingMessage, request, type Server } from 'node:http';
-import { finished } from 'node:stream/promises';
+import { createServer, type Server } from 'node:http';
+import { text } from 'node:stream/consumers';
 import type { Broker } from './broker.js';
 import { formatRequest, parseRequest } from './request-body.js';
-import { encode } from './utf8.js';
 
 /** Each request must end, because a request without a response holds up its topics. */
 const TIMEOUT_MS = 10_000;
@@ -18,8 +17,8 @@ export function serverFor(cluster: string, broker: Broker): Server {
     try {
       const handle = routes.get(input.url ?? '');
       if (handle === undefined) throw new Error(`the cluster ${cluster} has no route ${input.url}`);
-      const body = await bodyOf(input);
-      const values = input.url === pathOf(cluster, 'receive') ? [parseRequest(body)] : JSON.parse(body.join(''));
+      const body = await text(input);
+      const values = input.url === pathOf(cluster, 'receive') ? [parseRequest(body)] : JSON.parse(body);
       if (!Array.isArray(values)) throw new Error(`the body is ${JSON.stringify(values)}: must be a list of arguments`);
       const result = await handle(...values);
       output.end(JSON.stringify(result ?? null));
@@ -31,21 +30,16 @@ export function serverFor(cluster: string, broker: Broker): Server {
 
 /** The broker of a cluster in another process. */
 export function connect(cluster: string, address: string): Broker {
-  async function post<Result>(method: keyof Broker, body: readonly string[]): Promise<Result> {
+  async function post<Result>(method: keyof Broker, body: string): Promise<Result> {
     const url = new URL(pathOf(cluster, method), address);
-    // `fetch` would need more CPU time for each request and each byte.
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const output = request(url, { method: 'POST', signal: AbortSignal.timeout(TIMEOUT_MS) }, resolve);
-      const { bytes, release } = encode(body);
-      output.on('error', reject).end(bytes, release);
-    });
-    const text = (await bodyOf(response)).join('');
-    if (response.statusCode !== 200) throw new Error(`${url} responds with ${response.statusCode}: ${text}`);
-    return JSON.parse(text);
+    const response = await fetch(url, { method: 'POST', body, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const result = await response.text();
+    if (!response.ok) throw new Error(`${url} responds with ${response.status}: ${result}`);
+    return JSON.parse(result);
   }
 
   function call<Result>(method: keyof Broker, values: readonly unknown[]): Promise<Result> {
-    return post(method, [JSON.stringify(values)]);
+    return post(method, JSON.stringify(values));
   }
 
   return {
@@ -65,11 +59,4 @@ export function connect(cluster: string, address: string): Broker {
 
 function pathOf(cluster: string, method: string): string {
   return `/${encodeURIComponent(cluster)}/${method}`;
-}
-
-async function bodyOf(message: IncomingMessage): Promise<string[]> {
-  const pieces: string[] = [];
-  message.setEncoding('utf8').on('data', (piece) => pieces.push(piece));
-  await finished(message);
-  return pieces;
 }

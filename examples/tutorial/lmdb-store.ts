@@ -1,9 +1,8 @@
 /** A durable store in a folder, for one process at a time. It needs the package `lmdb`. */
 import { closeSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { asBinary, type Database, open } from 'lmdb';
+import { open } from 'lmdb';
 import { localStore, newLife, type Reads, type Store } from './store.js';
-import { encode } from './utf8.js';
 
 export function lmdbStore(folder: string): Store {
   const path = resolve(folder);
@@ -18,7 +17,7 @@ export function lmdbStore(folder: string): Store {
   const life = newLife();
 
   const reads: Reads = {
-    get: async (key) => decoded(db.getBinaryFast(key)),
+    get: async (key) => db.get(key),
     keys: async (prefix) => [...db.getKeys({ start: prefix, end: `${prefix}\u{10ffff}` })],
     life: async () => life,
   };
@@ -26,25 +25,10 @@ export function lmdbStore(folder: string): Store {
     db.transactionSync(() => {
       for (const [key, text] of changes) {
         if (text === undefined) db.removeSync(key);
-        else put(db, key, text);
+        else db.putSync(key, text);
       }
     });
   });
-}
-
-/** `putSync` takes bytes in place of a string, and copies them at once. */
-function put(db: Database<string, string>, key: string, text: string): void {
-  const { bytes, release } = encode([text]);
-  db.putSync(key, asBinary(bytes) as string);
-  release();
-}
-
-/**
- * Node decodes faster than `get` does. The buffer of `getBinaryFast` is longer than its `length` says. If `lmdb` is compiled from its
- * source, a row of 16 MiB or more is no `Buffer`, and its own `toString` would list the bytes as numbers.
- */
-function decoded(bytes: Uint8Array | undefined): string | undefined {
-  return bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
 }
 
 /** A new file or folder survives a power failure only when the folder above it is flushed. Windows cannot flush a folder. */

@@ -3,7 +3,7 @@
  * The peers send their own messages again when the cluster starts.
  */
 import { existsSync } from 'node:fs';
-import { Cluster, openCluster } from './cluster.js';
+import { Cluster, openCluster, VERSION } from './cluster.js';
 import { lmdbStore } from './lmdb-store.js';
 import { FACTS, newLayout, type TopicReader, type TopicWriter } from './topic.js';
 
@@ -16,12 +16,12 @@ if (!existsSync(backupFolder))
 
 // 2. Open the backup.
 const backup = new Cluster('backup', lmdbStore(backupFolder));
-if ((await backup.store.get('cluster')) === JSON.stringify(name)) {
+const owner = JSON.parse((await backup.store.get('cluster')) ?? '{}');
+if (owner.version !== VERSION) {
+  throw new Error(`${backupFolder} has no rows of the version ${VERSION}: start its own cluster on that folder once`);
+}
+if (owner.name === name)
   throw new Error(`${backupFolder} has the rows of ${name} itself: start ${name} on that folder instead`);
-}
-if ((await backup.store.keys('segment/')).length > 0) {
-  throw new Error(`${backupFolder} has the rows of a broker for one topic: start its own cluster on that folder once`);
-}
 
 // 3. Each name gets the generation that it has in the backup, also the name of a deleted topic.
 const cluster = await openCluster(name, lmdbStore(folder));

@@ -2,7 +2,6 @@
 import { comparePositions } from 'isthmus/replication';
 import { countBatches } from './clients.js';
 import type { Cluster } from './cluster.js';
-import type { IsWanted } from './read-pages.js';
 import type { Replication } from './replicate.js';
 
 /** For each segment and call. It keeps the transaction short. */
@@ -33,15 +32,17 @@ export function deleteOldBatches(
       if (upTo === undefined) continue;
 
       // 2. The consumer must have acknowledged a batch.
-      const segment = await topic.segment(segmentId);
       const { acknowledged } = await countBatches(topic, segmentId);
-      const limit = Math.min(acknowledged, (segment.deleted?.count ?? 0) + MAX_BATCHES);
+      let end = await topic.firstIndex(segmentId);
+      const limit = Math.min(acknowledged, end + MAX_BATCHES);
 
       // 3. The batch must be old. The ledger id of a position is the time of its write.
-      const mustStay: IsWanted = ({ index, position }) =>
-        index >= limit || comparePositions(position, upTo) > 0 || position.ledgerId >= keepFromMs;
-      const [kept] = await topic.batches(segmentId, segment, mustStay, { maxBatches: 1, maxBytes: 1 });
-      await topic.deleteBefore(segmentId, kept?.index ?? limit);
+      while (end < limit) {
+        const { position } = await topic.batch(segmentId, end);
+        if (comparePositions(position, upTo) > 0 || position.ledgerId >= keepFromMs) break;
+        end++;
+      }
+      await topic.deleteBefore(segmentId, end);
     }
   });
 }

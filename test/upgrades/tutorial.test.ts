@@ -29,12 +29,16 @@ function folderOf(release: Release, name: string): Store {
   return lmdbStore(folder.path);
 }
 
+async function ownerOf(store: Store): Promise<string> {
+  return JSON.parse((await store.get('cluster')) ?? '').name;
+}
+
 /** Starts today's brokers on both folders. The clock is `shiftMs` after the time of the sample. */
 async function startBrokers(release: Release, shiftMs: number) {
   const { hostOf, peers, receivers, time, clock } = newNetwork();
   const east = await openCluster('east', folderOf(release, 'east'));
   const clusters = [east, await openCluster('west', folderOf(release, 'west'))];
-  clock.offsetMs = Number((await east.topic('orders').lastPosition(2))?.ledgerId) + shiftMs;
+  clock.offsetMs = Number.parseInt((await east.topic('orders').segment(2)).last ?? '', 10) + shiftMs;
   const brokers = clusters.map((cluster) => {
     const { name } = cluster;
     const broker = startBroker(hostOf(name), cluster, peers(...NAMES.filter((other) => other !== name)));
@@ -76,7 +80,8 @@ describe.each([WITH_ONE_TOPIC, ...WITH_MANY_TOPICS] as const)(
       for (const name of ['west', 'north'])
         await expect(openCluster(name, store)).rejects.toThrow('they belong to east');
       await openCluster('east', store);
-      expect(await store.get('cluster')).toBe('"east"');
+      expect(await ownerOf(store)).toBe('east');
+      await expect(openCluster('west', store)).rejects.toThrow('they belong to east');
     });
   },
 );
@@ -94,14 +99,22 @@ describe.each(WITH_MANY_TOPICS)('the deleted topics in the folders of the tutori
 describe('the folders of the tutorial with one topic', () => {
   const sampleOf = (name: string) => folderOf(WITH_ONE_TOPIC, name);
 
-  it('each row of a segment moves into the topic orders with its text', async () => {
+  it('each row of a segment moves into the topic orders with its fields', async () => {
     const store = sampleOf('east');
     const rowsIn = async (prefix: string) =>
       Promise.all((await store.keys(prefix)).map(async (key) => [key, (await store.get(key)) ?? ''] as const));
     const before = new Map(await rowsIn('segment/'));
     const east = await openCluster('east', store);
     expect(before.size).toBeGreaterThan(30);
-    expect(rowsOfOrders(await rowsIn('topic/'))).toEqual(before);
+    const after = rowsOfOrders(await rowsIn('topic/'));
+    expect([...after.keys()].sort()).toEqual([...before.keys()].sort());
+    for (const [key, text] of before) {
+      const row = JSON.parse(text);
+      // The time and the index of a batch have been its position.
+      const { timeMs, ...fields } = row;
+      const expected = timeMs === undefined ? row : { position: `${timeMs}:${key.split('/').at(-1)}`, ...fields };
+      expect([JSON.parse(after.get(key) ?? '')], key).toMatchObject([expected]);
+    }
     expect([await east.listTopics(), await store.keys('segment/')]).toEqual([['orders'], []]);
   });
 
@@ -119,23 +132,26 @@ describe('the folders of the tutorial with one topic', () => {
     const progress = JSON.stringify({ version: 1, producer: 'pulsar.repl.west.2@17' });
     await store.transaction((rows) => rows.put('segment/2/progress/east', progress));
     await openCluster('west', store);
-    expect(await store.get('cluster')).toBe('"west"');
+    expect(await ownerOf(store)).toBe('west');
   });
 });
 
 describe('the rows of a broker for one topic', () => {
-  it.each([2, 3, 4, 5])('move whole at the next start, after a crash in transaction %i', async (crashAt) => {
-    const store = memoryStore();
-    const old = await openTopic('east', store);
-    for (const round of upTo(2_500)) await produce(old, messagesFor(KEYS, `east-${round}`));
-    let count = 0;
-    const crashing: Store = {
-      ...store,
-      transaction: (work) => (++count === crashAt ? Promise.reject(new Error('crash')) : store.transaction(work)),
-    };
-    await expect(openCluster('east', crashing)).rejects.toThrow('crash');
-    expect(await roundsOn(await openCluster('east', store), 'orders')).toEqual({ east: upTo(2_500) });
-  });
+  it.each([2, 3, 4, 5, 6, 7, 9, 10])(
+    'move whole at the next start, after a crash in transaction %i',
+    async (crashAt) => {
+      const store = memoryStore();
+      const old = await openTopic('east', store);
+      for (const round of upTo(2_500)) await produce(old, messagesFor(KEYS, `east-${round}`));
+      let count = 0;
+      const crashing: Store = {
+        ...store,
+        transaction: (work) => (++count === crashAt ? Promise.reject(new Error('crash')) : store.transaction(work)),
+      };
+      await expect(openCluster('east', crashing)).rejects.toThrow('crash');
+      expect(await roundsOn(await openCluster('east', store), 'orders')).toEqual({ east: upTo(2_500) });
+    },
+  );
 
   it('cannot be used by that broker after the move', async () => {
     const store = memoryStore();
@@ -150,6 +166,6 @@ describe('the rows of a broker for one topic', () => {
     await openTopic('west', store);
     await store.transaction((rows) => rows.put('segment/0/window/pulsar.repl.west.2.0@17', '{}'));
     await openCluster('west', store);
-    expect(await store.get('cluster')).toBe('"west"');
+    expect(await ownerOf(store)).toBe('west');
   });
 });

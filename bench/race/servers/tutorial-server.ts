@@ -52,7 +52,7 @@ const deliverNewUnits: () => void = serveCommands({
     cluster.hidden.add(topic);
     return createTopic(cluster, topic);
   },
-  // One transaction for each write saves flushes. Its units end up in the same pages as with `produce`.
+  // One transaction for each write saves flushes.
   async fill(name, writes) {
     for (const units of writes) {
       const batches = units.map((unit) => encodeBatch(messagesOf(unit).map(withHashes)));

@@ -18,8 +18,6 @@ export const NEXT_OFFSETS = blockOf('postgres.md', 'next_offset');
 export const REFILL_MIRROR = blockOf('postgres-recipes.md', 'SET body = NULL');
 export const FORGET_PARTITIONS = blockOf('postgres-recipes.md', 'SET kafka_partition');
 export const MISSING_CUSTOMERS = blockOf('postgres-recipes.md', 'kafka_partition IS NULL');
-export const BATCH_TABLES = blockOf('tutorial.md', 'CREATE FUNCTION append_batch');
-export const READ_BATCHES = blockOf('tutorial.md', 'ORDER BY ledger_id');
 export const DEBEZIUM_VIEW = blockOf('kafka-avro.md', 'customer_rows');
 export const UNKNOWN_VALUES = blockOf('kafka-avro.md', 'jsonb_object_keys');
 export const CLUSTER_TABLES = blockOf('replicate-cluster.md', 'CREATE TABLE topics');

@@ -1,6 +1,7 @@
 /** Wrong and correct lives, to plant in the tutorial's broker. */
 import type { Bug, Edit } from './load.js';
 
+const CLUSTER = 'examples/tutorial/cluster.ts';
 const CLUSTER_STORE = 'examples/tutorial/cluster-store.ts';
 const SETUP = 'examples/tutorial/test-setup.ts';
 const STORE = 'examples/tutorial/store.ts';
@@ -24,7 +25,7 @@ const WITH_SET_LIFE: Edit = [
   '{ ...store, backUp, setLife: (make) => { life = make(rows); } }',
 ];
 const READS_PRESENT_LIFE: Edit = [CLUSTER_STORE, 'topic.cluster, life }', 'topic.cluster, life: present }'];
-const ASKS_LIFE_IN_READ: Edit = [CLUSTER_STORE, 'const isNew', 'const present = await topic.life(); const isNew'];
+const ASKS_LIFE_IN_READ: Edit = [CLUSTER_STORE, 'const start', 'const present = await topic.life(); const start'];
 const WRITES_NO_LIFE: Edit = [TOPIC, 'origin === this.cluster ? await this.life() : undefined', 'undefined'];
 
 export const WITHOUT_BACKUPS: Edit = [SETUP, ', backUp: store.backUp', ''];
@@ -37,7 +38,7 @@ export const LIFE_OF_EACH_START: readonly Edit[] = [
 
 export const DELETES_UP_TO_ITS_END: Edit = [
   TOPIC,
-  'lastOwn = origin === this.cluster ? last',
+  'lastOwn = origin === this.cluster ? formatSourcePosition(position)',
   'lastOwn = origin === this.cluster ? segment.last',
 ];
 
@@ -90,7 +91,13 @@ export const LIFE_BUGS: readonly Bug[] = [
   [
     'stores the life of its start with its batches after a failover',
     /^lives: `facts` names the life .* after a failover.* but the new batch .* has the life/,
-    [TOPIC, 'await this.life() : undefined', '(this.bookmarks.life ??= await this.life()) : undefined'],
+    [TOPIC, 'await this.life() : undefined', '(this.atStart.life ??= await this.life()) : undefined'],
+    [CLUSTER, 'this.name = name;', 'this.name = name; this.atStart = {};'],
+    [
+      CLUSTER,
+      'new TopicWriter(this.name, name, rows)',
+      'Object.assign(new TopicWriter(this.name, name, rows), { atStart: this.atStart })',
+    ],
   ],
   [
     'has another life in each process',

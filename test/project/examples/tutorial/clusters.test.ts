@@ -128,7 +128,8 @@ describe('a cluster that leaves', () => {
 
     await stage.finish(stage.on('east').removePeer('north'));
     await stage.time.pass(60_000);
-    expect(stage.on('east').deletableUpTo(ORDERS)).toEqual(await clusters[0]?.topic('orders').lastPosition(0));
+    const stored = await clusters[0]?.topic('orders').slice(0, 0, Infinity);
+    expect(stage.on('east').deletableUpTo(ORDERS)).toEqual(stored?.at(-1)?.position ?? 'a position');
   });
 });
 
@@ -199,7 +200,7 @@ describe('a cluster that has lost its store', () => {
     await expect(rebuild('west', 'east', 'backup/east')).rejects.toThrow('east exists');
     await expect(rebuild('west', 'new-west', 'typo')).rejects.toThrow('typo does not exist');
     await expect(rebuild('west', 'new-west', 'backup/west')).rejects.toThrow('has the rows of west itself');
-    await expect(rebuild('west', 'new-west', 'one-topic')).rejects.toThrow('a broker for one topic');
+    await expect(rebuild('west', 'new-west', 'one-topic')).rejects.toThrow('has no rows of the version 2');
     expect(['new-west', 'typo'].filter((name) => existsSync(join(folder, name)))).toEqual([]);
   });
 

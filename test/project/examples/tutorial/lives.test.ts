@@ -4,7 +4,6 @@ import { expect, it, onTestFinished } from 'vitest';
 import { connect, startServer } from '../../../../examples/redis/server.js';
 import { createTopic } from '../../../../examples/tutorial/clients.js';
 import { openCluster } from '../../../../examples/tutorial/cluster.js';
-import { clusterStoreOf } from '../../../../examples/tutorial/cluster-store.js';
 import { lmdbStore } from '../../../../examples/tutorial/lmdb-store.js';
 import { redisStore } from '../../../../examples/tutorial/redis-store.js';
 import { until } from '../../../../examples/tutorial/steps/helpers.js';
@@ -42,18 +41,6 @@ it('a backlog arrives whole after a running copy of its folder has sent a later 
   await finish(ofClone.untilAllCopied());
   await finish(start(east, ['west']).untilAllCopied());
   expect(await roundsOn(west, 'orders')).toEqual({ east: [0, 99, 1, 2] });
-});
-
-it('a batch from before the broker had lives keeps none, beside a new batch in the same page', async () => {
-  const rows = new Map<string, string>();
-  const east = await inMemory('east', rows);
-  await createTopic(east, 'orders');
-  rows.set('topic/orders/segment/0/batch/0', '[0,"5:0","east",0,0,2]\n[]');
-  rows.set('topic/orders/segment/0/state', '{"length":1,"pages":1,"last":"5:0"}');
-  await produceRound(east, 'orders', 0);
-  const limit = { maxBatches: 10, maxBytes: 10_000 };
-  const { batches } = await clusterStoreOf(east).topic('orders').read(0, undefined, limit);
-  expect(batches.map(({ life }) => life)).toEqual([undefined, await east.store.life()]);
 });
 
 it('all processes on one hash of Redis have one life, also within a transaction', async () => {

@@ -47,20 +47,11 @@ export async function addSnapshot(archive: Archive, folder: string): Promise<voi
   }
 }
 
-/** The batches of a segment with their indexes, in the order of their rows. A row is one JSON object, or a page of the tutorial. */
+/** The batches of a segment with their indexes, in the order of their rows. */
 export function* batchesIn(rows: ReadonlyMap<string, string>, segmentId: number): Generator<[number, StoredBatch]> {
   const prefix = `segment/${segmentId}/batch/`;
   const numbers = [...rows.keys()]
     .filter((key) => key.startsWith(prefix))
     .map((key) => Number(key.slice(prefix.length)));
-  for (const number of numbers.sort((a, b) => a - b)) {
-    let rest = rows.get(`${prefix}${number}`) ?? '';
-    if (rest.startsWith('{')) yield [number, JSON.parse(rest)];
-    while (rest.startsWith('[')) {
-      const start = rest.indexOf('\n') + 1;
-      const [index, , origin, , , length, life] = JSON.parse(rest.slice(0, start));
-      yield [index, { origin, payload: rest.slice(start, start + length), ...(life && { life }) }];
-      rest = rest.slice(start + length);
-    }
-  }
+  for (const number of numbers.sort((a, b) => a - b)) yield [number, JSON.parse(rows.get(`${prefix}${number}`) ?? '')];
 }

@@ -1,17 +1,14 @@
 /** The topics of the tutorial's broker: their creation, their deletion, and their cleaning. */
-import { formatSourcePosition, type SourcePosition } from 'isthmus/replication';
-import { describe, expect, it, vi } from 'vitest';
+import { formatSourcePosition } from 'isthmus/replication';
+import { describe, expect, it } from 'vitest';
 import { startBroker } from '../../../../examples/tutorial/broker.js';
 import { acknowledge, consume, createTopic, deleteTopic, produce } from '../../../../examples/tutorial/clients.js';
 import type { Cluster } from '../../../../examples/tutorial/cluster.js';
 import { clusterStoreOf } from '../../../../examples/tutorial/cluster-store.js';
-import { encodeBatch, withHashes } from '../../../../examples/tutorial/message.js';
-import type { LoggedBatch } from '../../../../examples/tutorial/page.js';
 import { formatRequest, parseRequest } from '../../../../examples/tutorial/request-body.js';
 import { deleteOldBatches } from '../../../../examples/tutorial/retention.js';
 import { messagesFor } from '../../../../examples/tutorial/steps/helpers.js';
-import { deletedUpTo } from '../../../../examples/tutorial/topic.js';
-import { encode } from '../../../../examples/tutorial/utf8.js';
+import { deletedUpTo, type LoggedBatch } from '../../../../examples/tutorial/topic.js';
 import { inMemory, newNetwork, produceRound, roundsOn, upTo } from './network.js';
 import { restore } from './stage.js';
 
@@ -21,10 +18,8 @@ async function withOrders(name: string, rows?: Map<string, string>) {
   return cluster;
 }
 
-async function batchAt(cluster: Cluster, index: number): Promise<LoggedBatch> {
-  const [logged] = await cluster.topic('orders').slice(0, index, index + 1);
-  if (logged === undefined) throw new Error(`there is no batch ${index}`);
-  return logged;
+function batchAt(cluster: Cluster, index: number): Promise<LoggedBatch> {
+  return cluster.topic('orders').batch(0, index);
 }
 
 describe('deleteTopic', () => {
@@ -172,100 +167,24 @@ describe('retention', () => {
   });
 });
 
-describe('pages', () => {
-  const SIZES = { small: 10, mixed: 3_000, large: 9_000 };
-  const pagesIn = (keys: Iterable<string>) => [...keys].filter((key) => key.includes('/batch/'));
+it('a read finds the first stored batch after each position', async () => {
+  const east = await withOrders('east');
+  for (const round of upTo(40)) await produceRound(east, 'orders', round);
+  const positions = (await east.topic('orders').slice(0, 0, 40)).map(({ position }) => position);
+  await east.transaction('orders', (topic) => topic.deleteBefore(0, 5));
 
-  async function withBatches(count: number, size: number) {
-    const rows = new Map<string, string>();
-    const east = await withOrders('east', rows);
-    const values = upTo(count).map((index) => `${index}\n"ä😀`.padEnd(size, 'x'));
-    for (const value of values) await produce(east, 'orders', messagesFor(['anna'], value));
-    const get = vi.spyOn(rows, 'get');
-    return { rows, east, values, get, reads: clusterStoreOf(east).topic('orders') };
+  const reads = clusterStoreOf(east).topic('orders');
+  for (const [index, after] of positions.entries()) {
+    const { batches } = await reads.read(0, after, { maxBatches: 1, maxBytes: 1 });
+    expect(batches[0]?.position).toEqual(positions[Math.max(5, index + 1)]);
   }
-
-  it.each(Object.entries(SIZES))('a read finds the batch after each position among %s batches', async (_, size) => {
-    const { east, get, reads } = await withBatches(40, size);
-    const positions = (await east.topic('orders').slice(0, 0, 40)).map(({ position }) => position);
-    await east.transaction('orders', (topic) => topic.deleteBefore(0, 5));
-
-    const loadedRows: number[] = [];
-    for (const [index, after] of positions.entries()) {
-      get.mockClear();
-      const { batches } = await reads.read(0, after, { maxBatches: 1, maxBytes: 1 });
-      expect(batches[0]?.position).toEqual(positions[Math.max(5, index + 1)]);
-      loadedRows.push(get.mock.calls.length);
-    }
-    // Near the end of a segment, it loads few rows.
-    expect(loadedRows.at(-2)).toBeLessThanOrEqual(5);
-    expect(loadedRows.at(-1)).toBe(1);
-  });
-
-  it('the reads of a backlog need no search', async () => {
-    const { get, reads } = await withBatches(400, SIZES.large);
-    let after: SourcePosition | undefined;
-    for (const _ of upTo(10))
-      after = (await reads.read(0, after, { maxBatches: 20, maxBytes: 1e9 })).batches.at(-1)?.position;
-    expect(pagesIn(get.mock.calls.flat()).length).toBeLessThanOrEqual(10 * (20 + 2));
-  });
-
-  it('small batches share a row, which stays until its last batch is deleted', async () => {
-    const { rows, east, values } = await withBatches(300, SIZES.small);
-    expect(pagesIn(rows.keys()).length).toBeLessThan(5);
-    for (const end of [1, 150, 151, 299, 300]) {
-      await east.transaction('orders', (topic) => topic.deleteBefore(0, end));
-      const left = (await consume(east, 'orders')).flatMap(({ messages }) => messages.map(({ value }) => value));
-      expect(left).toEqual(values.slice(end));
-    }
-    expect(pagesIn(rows.keys())).toEqual([]);
-    await produceRound(east, 'orders', 0);
-    expect(await roundsOn(east, 'orders')).toEqual({ east: [0] });
-  });
-
-  it('a segment with one JSON object for each batch takes more batches, and deletes both kinds', async () => {
-    const { rows, east } = await withBatches(0, 0);
-    const prefix = 'topic/orders/segment/0';
-    for (const index of [1, 2]) {
-      const batch = encodeBatch(messagesFor(['anna'], `old ${index}`).map(withHashes));
-      rows.set(`${prefix}/batch/${index}`, JSON.stringify({ ...batch, origin: 'east', position: `7:${index}` }));
-    }
-    rows.set(`${prefix}/state`, JSON.stringify({ length: 3, last: '7:2', deleted: { count: 1, last: '7:0' } }));
-    for (const value of ['new 3', 'new 4']) await produce(east, 'orders', messagesFor(['anna'], value));
-    const values = async () =>
-      (await consume(east, 'orders')).map(({ index, messages }) => [index, messages[0]?.value]);
-    expect(await values()).toEqual([
-      [1, 'old 1'],
-      [2, 'old 2'],
-      [3, 'new 3'],
-      [4, 'new 4'],
-    ]);
-    await east.transaction('orders', (topic) => topic.deleteBefore(0, 4));
-    expect([await values(), pagesIn(rows.keys())]).toEqual([[[4, 'new 4']], [`${prefix}/batch/3`]]);
-  });
 });
 
-it('the body of a request carries each payload unchanged in pieces of any length, and is refused if its length is wrong', () => {
-  const batches = ['', 'a\n"b"', 'ä€😀', '€'.repeat(10_000)].map((payload, i) => ({
-    stamp: { min: i, max: 9 },
-    payload,
-  }));
+it('the body of a request carries each payload unchanged, and is refused if its length is wrong', () => {
+  const batches = ['', 'a\n"b"', 'ä€😀'].map((payload, i) => ({ stamp: { min: i, max: 9 }, payload }));
   const request = { from: 'east', header: '{"topic":"ä\n"}', batches };
-  const body = formatRequest(request).join('');
-  for (const length of [1, 7, 100, body.length]) {
-    const pieces = Array.from({ length: Math.ceil(body.length / length) }, (_, i) =>
-      body.slice(i * length, (i + 1) * length),
-    );
-    expect(parseRequest(pieces)).toEqual(request);
-  }
-  expect(() => parseRequest([body.slice(0, -1)])).toThrow('shorter than its first line announces');
-  expect(() => parseRequest([body, 'x'])).toThrow('longer than its first line announces');
-});
-
-it('the bytes of an encoded text stay unchanged until they are released', () => {
-  encode(['x'.repeat(100)]).release();
-  const first = encode(['ä€', '😀']);
-  encode(['other']).release();
-  encode(['text']);
-  expect(first.bytes.toString()).toBe('ä€😀');
+  const body = formatRequest(request);
+  expect(parseRequest(body)).toEqual(request);
+  for (const wrong of [body.slice(0, -1), `${body}x`])
+    expect(() => parseRequest(wrong)).toThrow(`its first line announces ${body.length}`);
 });
