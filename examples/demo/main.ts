@@ -1,22 +1,29 @@
 /**
- * Three processes of the tutorial's broker replicate real flights with `replicateCluster`, through splits, an outage and two kills.
+ * Three clusters on the SQLite store and the HTTP transport replicate real flights, through splits, an outage and two kills.
  * Exits with 1 if a check fails. The stores and the logs of the clusters then stay in `demo-data`.
  */
+import { randomUUID } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { createLayout, createTopic, formatShape, shapeOf } from 'isthmus/replication';
+import { openSqliteStore, type ReadyStore } from 'isthmus/replication/sqlite';
 import { until } from '../tutorial/steps/helpers.js';
-import { type ClusterProcess, planClusters } from '../tutorial/steps/processes.js';
 import { type Check, checkConsumed } from './checks.js';
 import { Clients, messageOf, TOPIC } from './clients.js';
 import { readFlights } from './flights.js';
+import { codec, type HashedMessage } from './messages.js';
+import { Replicator } from './replicator.js';
 import { figure, showProgress, tell } from './screen.js';
 
 const FOLDER = 'demo-data';
-const SERVER = new URL('./server.ts', import.meta.url);
 const FLIGHTS = 90_000;
-/** In each step, each producer makes this many requests. */
-const REQUESTS_PER_STEP = 10;
+/** In each step, each producer makes this many writes. */
+const WRITES_PER_STEP = 10;
 
-interface Cluster extends ClusterProcess {
+interface Cluster {
+  readonly name: string;
+  readonly store: ReadyStore<HashedMessage>;
+  readonly replicator: Replicator;
   readonly clients: Clients;
 }
 
@@ -26,24 +33,27 @@ interface Copies {
 }
 
 tell(`Producers write ${figure(FLIGHTS)} flights to three clusters, which replicate to each other.`);
-tell('Each cluster is a process with its own folder. It divides the topic by key into logs, its segments.');
+tell(
+  'Each cluster is a SQLite file, and a process that sends over HTTP. It divides the topic by key into logs, its segments.',
+);
 tell('A batch that fits one segment of its destination is copied verbatim. Any other is re-batched.\n');
 showProgress('reading the flights');
 const unwritten = (await readFlights(FLIGHTS)).map(messageOf);
 
 rmSync(FOLDER, { recursive: true, force: true });
 mkdirSync(FOLDER);
-const processOf = await planClusters(FOLDER, ['east', 'west', 'north'], SERVER);
-const east = clusterOf('east');
-const west = clusterOf('west');
-const north = clusterOf('north');
+const tokens = { east: randomUUID(), west: randomUUID(), north: randomUUID() };
+const east = await openCluster('east');
+const west = await openCluster('west');
+const north = await openCluster('north');
 const all = [east, west, north];
 
 let checks: Check[];
 try {
   checks = await tellStory();
 } finally {
-  await Promise.all(all.map((cluster) => cluster.kill()));
+  await Promise.all(all.map(({ replicator }) => replicator.kill()));
+  await Promise.all(all.map(({ store }) => store.close()));
 }
 
 for (const { name, passed, detail } of checks) tell(`${passed ? 'passed' : 'FAILED'}  ${name} (${detail})`);
@@ -54,10 +64,10 @@ else process.exitCode = 1;
 
 async function tellStory(): Promise<Check[]> {
   showProgress('starting the clusters');
-  await Promise.all(all.map((cluster) => cluster.start()));
+  await start(all);
 
   tell('1. East creates the topic, and isthmus creates it on the other clusters. All three take writes.');
-  await east.broker.createTopic(TOPIC);
+  await createTopic(east.store, TOPIC, createLayout({ segments: 1, buckets: 1, nowMs: Date.now() }));
   await untilEqualSegments(all);
   await write(all);
 
@@ -69,28 +79,26 @@ async function tellStory(): Promise<Check[]> {
 
   tell('3. kill -9 of north, right after its last write. During its outage, the others write and split again.');
   await write(all);
-  await north.kill();
+  await north.replicator.kill();
   await write([east, west]);
   await split(east);
   await untilEqualSegments([east, west]);
   tell(`   Segments: ${await segmentCounts([east, west])}.`);
 
   tell('4. North starts again from its disk. The backlog for north was written for other segments.');
-  await north.start();
+  await start([north]);
   await write(all);
 
   tell('5. kill -9 of east, right after its last write. It starts again at once, and all catch up.');
-  await east.kill();
-  await east.start();
-  await untilSettled();
-  const before = await countCopies();
+  await east.replicator.kill();
+  await start([east]);
+  const before = await untilSettled();
   tell(`   Segments: ${await segmentCounts(all)}.`);
   tell(`   The running processes have sent ${textOf(before)}.`);
 
   tell('6. The producers write the last flights. The segments are equal now, so every batch fits.');
   while (unwritten.length > 0) await write(all);
-  await untilSettled();
-  const after = await countCopies();
+  const after = await untilSettled();
   const last = { verbatim: after.verbatim - before.verbatim, rebatched: after.rebatched - before.rebatched };
 
   tell('7. The demo compares what each consumer has got with what the producers have written.\n');
@@ -105,61 +113,66 @@ async function tellStory(): Promise<Check[]> {
   ];
 }
 
-function clusterOf(name: string): Cluster {
-  const clusterProcess = processOf(name);
-  return { ...clusterProcess, clients: new Clients(clusterProcess.broker, unwritten) };
+async function openCluster(name: string): Promise<Cluster> {
+  const file = join(FOLDER, `${name}.db`);
+  const store = await openSqliteStore(file, { codec });
+  return { name, store, replicator: new Replicator(name, file, tokens), clients: new Clients(store, unwritten) };
+}
+
+/** Starts these processes, and gives all clusters the present addresses of their peers. */
+async function start(clusters: readonly Cluster[]): Promise<void> {
+  await Promise.all(clusters.map(({ replicator }) => replicator.start()));
+  for (const cluster of all) {
+    for (const { name, replicator } of all.filter((other) => other !== cluster)) {
+      await cluster.replicator.run({ type: 'addPeer', name, url: replicator.url });
+    }
+  }
 }
 
 /** Each consumer reads, and then each producer writes. A kill can thus follow while copies are under way. */
 async function write(clusters: readonly Cluster[]): Promise<void> {
-  for (let request = 0; request < REQUESTS_PER_STEP && unwritten.length > 0; request++) {
+  for (let count = 0; count < WRITES_PER_STEP && unwritten.length > 0; count++) {
     showProgress(`${figure(FLIGHTS - unwritten.length)} flights are written`);
     await Promise.all(clusters.map(({ clients }) => clients.consume()));
     await Promise.all(clusters.map(({ clients }) => clients.produce()));
   }
 }
 
-async function split({ broker }: Cluster): Promise<void> {
-  const [segmentId = 0] = (await broker.segments(TOPIC)).activeIds;
-  await broker.changeLayout(TOPIC, { type: 'split', segmentId });
+async function split({ clients, replicator }: Cluster): Promise<void> {
+  const segmentId = (await clients.layout())?.active[0]?.segmentId ?? 0;
+  await replicator.run({ type: 'split', topic: TOPIC, segmentId });
 }
 
-/** A request for the segments fails while its cluster lacks the topic. */
 async function untilEqualSegments(clusters: readonly Cluster[]): Promise<void> {
   await until(async () => {
-    const found = await Promise.all(clusters.map(({ broker }) => broker.segments(TOPIC).catch(() => undefined)));
-    return found.every((segments) => segments !== undefined && segments.shape === found[0]?.shape);
+    const layouts = await Promise.all(clusters.map(({ clients }) => clients.layout()));
+    const shapes = layouts.map((layout) => layout && formatShape(shapeOf(layout)));
+    return shapes.every((shape) => shape !== undefined && shape === shapes[0]);
   });
 }
 
-/** Waits until all clusters have the same segments, and each consumer has read all that is written. */
-async function untilSettled(): Promise<void> {
+/**
+ * Waits until all clusters have the same segments, and each consumer has read all that is written. Returns the copies that the running
+ * processes have sent since their starts.
+ */
+async function untilSettled(): Promise<Copies> {
   showProgress('catching up');
   await untilEqualSegments(all);
-  // The request has a timeout of a few seconds, which a backlog can exceed.
-  await until(async () => {
-    const waits = await Promise.allSettled(all.map(({ broker }) => broker.untilAllCopied()));
-    return waits.every(({ status }) => status === 'fulfilled');
-  });
+  const statuses = await Promise.all(all.map(({ replicator }) => replicator.run({ type: 'untilAllCopied' })));
   await Promise.all(all.map(({ clients }) => clients.consume()));
+
+  const total = { verbatim: 0, rebatched: 0 };
+  for (const { verbatim, rebatched } of statuses.flatMap(({ peers }) => peers)) {
+    total.verbatim += verbatim.copies;
+    total.rebatched += rebatched.copies;
+  }
+  return total;
 }
 
 /** For example `east 2, west 2`. */
 async function segmentCounts(clusters: readonly Cluster[]): Promise<string> {
-  const texts = clusters.map(async ({ name, broker }) => `${name} ${(await broker.segments(TOPIC)).activeIds.length}`);
+  const texts = clusters.map(async ({ name, clients }) => `${name} ${(await clients.layout())?.active.length}`);
   return (await Promise.all(texts)).join(', ');
-}
-
-/** A process counts its copies from its start. */
-async function countCopies(): Promise<Copies> {
-  const total = { verbatim: 0, rebatched: 0 };
-  for (const { broker } of all) {
-    for (const { verbatim, rebatched } of (await broker.status()).peers) {
-      total.verbatim += verbatim.copies;
-      total.rebatched += rebatched.copies;
-    }
-  }
-  return total;
 }
 
 function textOf({ verbatim, rebatched }: Copies): string {

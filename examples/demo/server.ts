@@ -1,5 +1,49 @@
-/** The process of one cluster: the tutorial's server, which here ends with the demo, even if the demo is killed. */
-process.on('disconnect', () => process.exit(1));
-await import('../tutorial/server.js');
+/** The process that replicates one cluster: `server.ts CLUSTER FILE`. The demo gives it one command at a time. */
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setTimeout as wait } from 'node:timers/promises';
+import { replicateCluster } from 'isthmus/replication';
+import { httpHandler, httpPeer } from 'isthmus/replication/http';
+import { openSqliteStore } from 'isthmus/replication/sqlite';
+import { codec } from './messages.js';
 
-export {};
+export type Command =
+  | { readonly type: 'addPeer'; readonly name: string; readonly url: string }
+  | { readonly type: 'split'; readonly topic: string; readonly segmentId: number }
+  | { readonly type: 'untilAllCopied' };
+
+const COPIED_TIMEOUT_MS = 60_000;
+
+// The process ends with the demo, even if the demo is killed.
+process.on('disconnect', () => process.exit(1));
+
+// 1. Replicate the store.
+const [cluster = '', file = ''] = process.argv.slice(2);
+const tokens: Record<string, string> = JSON.parse(process.env.DEMO_TOKENS ?? '{}');
+const store = await openSqliteStore(file, { codec });
+const replication = replicateCluster(
+  store,
+  {},
+  { cluster, format: store.format, wait, now: Date.now, onError: console.error },
+);
+
+// 2. Respond to each command with the status. A command that fails ends the process.
+process.on('message', async (command: Command) => {
+  await run(command);
+  process.send?.(replication.status());
+});
+
+// 3. Serve the peers, and tell the demo the address.
+const server = createServer(httpHandler(replication.receive, { tokens }));
+server.listen(0, '127.0.0.1', () => process.send?.(`http://127.0.0.1:${(server.address() as AddressInfo).port}`));
+
+function run(command: Command): Promise<unknown> {
+  switch (command.type) {
+    case 'addPeer':
+      return replication.addPeer(command.name, httpPeer(command.url, { token: tokens[cluster] }));
+    case 'split':
+      return replication.changeLayout(command.topic, { type: 'split', segmentId: command.segmentId });
+    case 'untilAllCopied':
+      return replication.untilAllCopied({ signal: AbortSignal.timeout(COPIED_TIMEOUT_MS) });
+  }
+}

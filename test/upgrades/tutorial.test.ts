@@ -110,9 +110,11 @@ describe('the folders of the tutorial with one topic', () => {
     expect([...after.keys()].sort()).toEqual([...before.keys()].sort());
     for (const [key, text] of before) {
       const row = JSON.parse(text);
-      // The time and the index of a batch have been its position.
-      const { timeMs, ...fields } = row;
-      const expected = timeMs === undefined ? row : { position: `${timeMs}:${key.split('/').at(-1)}`, ...fields };
+      // The layout says whether a segment is sealed. The time and the index of a batch become its position.
+      const { timeMs, isSealed: _, ...fields } = row;
+      const index = key.split('/batch/')[1];
+      const position = index === undefined || timeMs === undefined ? {} : { position: `${timeMs}:${index}` };
+      const expected = typeof row === 'object' ? { ...position, ...fields } : row;
       expect([JSON.parse(after.get(key) ?? '')], key).toMatchObject([expected]);
     }
     expect([await east.listTopics(), await store.keys('segment/')]).toEqual([['orders'], []]);
