@@ -115,7 +115,7 @@ async function tellStory(): Promise<Check[]> {
 
 async function openCluster(name: string): Promise<Cluster> {
   const file = join(FOLDER, `${name}.db`);
-  const store = await openSqliteStore(file, { codec });
+  const store = await openSqliteStore<HashedMessage>(file, { codec });
   return { name, store, replicator: new Replicator(name, file, tokens), clients: new Clients(store, unwritten) };
 }
 

@@ -5,7 +5,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { replicateCluster } from 'isthmus/replication';
 import { httpHandler, httpPeer } from 'isthmus/replication/http';
 import { openSqliteStore } from 'isthmus/replication/sqlite';
-import { codec } from './messages.js';
+import { codec, type HashedMessage } from './messages.js';
 
 export type Command =
   | { readonly type: 'addPeer'; readonly name: string; readonly url: string }
@@ -20,7 +20,7 @@ process.on('disconnect', () => process.exit(1));
 // 1. Replicate the store.
 const [cluster = '', file = ''] = process.argv.slice(2);
 const tokens: Record<string, string> = JSON.parse(process.env.DEMO_TOKENS ?? '{}');
-const store = await openSqliteStore(file, { codec });
+const store = await openSqliteStore<HashedMessage>(file, { codec });
 const replication = replicateCluster(
   store,
   {},
