@@ -16,7 +16,7 @@ import { blockOf } from './manual-sql.js';
 const PAGE = 'existing-tables.md';
 const TABLE = blockOf(PAGE, 'CREATE TABLE');
 export const TRIGGER = blockOf(PAGE, 'CREATE TRIGGER');
-export const NEW_KEY = blockOf(PAGE, 'WITH own AS');
+export const NEW_KEY = blockOf(PAGE, 'DELETE FROM orders').trim().split('\n');
 const PATIENCE = { timeout: 90_000, interval: 100 };
 
 export const PROGRAM = blockOf(PAGE, 'replicateCluster(', 'ts');

@@ -18,7 +18,9 @@ it('both tables end with the same rows after each remedy for a refused row', asy
   }
   for (const cluster of both) start(cluster);
   for (const cluster of both) await untilReported(cluster, 'duplicate key');
-  for (const { sql } of both) await sql(NEW_KEY, [id]);
+  for (const { sql } of both) {
+    for (const statement of NEW_KEY) await sql(statement, [id]);
+  }
   await untilCounts(223);
   for (const { sql } of both) await sql('DELETE FROM orders WHERE id = $1', [id]);
   await expectRows(222);
