@@ -46,7 +46,9 @@ export async function openPostgresStore<Message extends MessageHashes = MessageH
   const driver = await loadDriver();
   const connections = new Connections(driver, pool, timeoutMs);
   await prepareSchema(connections, schema);
-  const place = { schema: `"${schema}"`, sender: randomUUID(), literal: literalQuoter(driver) };
+  const hasOnCopies = onCopies !== undefined;
+  const place = { schema: `"${schema}"`, sender: randomUUID(), hasOnCopies, literal: literalQuoter(driver) };
+  if (hasOnCopies) await connections.script(`UPDATE ${place.schema}.ready_store SET needs_on_copies = true`);
   const copiesHook = onCopies && copiesHookOf(connections, onCopies);
   const parts: Parts = { connections, place, copiesHook };
 

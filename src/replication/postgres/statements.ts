@@ -17,6 +17,7 @@ export interface Place {
   readonly schema: string;
   /** Marks the notifications of this store, which it does not need. */
   readonly sender: string;
+  readonly hasOnCopies: boolean;
   /** Quotes a text. */
   literal(text: string): string;
 }
@@ -34,7 +35,7 @@ interface TextEnd extends Omit<LogEnd, 'backlog'> {
 }
 
 export function statementsOn({ query, copy }: Session, place: Place, limits?: LockLimits): Statements {
-  const { schema, sender, literal } = place;
+  const { schema, sender, hasOnCopies, literal } = place;
   // PostgreSQL evaluates such a condition once, before the function begins.
   const before = (...settings: string[]) => `WHERE (SELECT concat(${settings.join(', ')})) IS NOT NULL`;
   const waitingFor = (ms: number) => `set_config('lock_timeout', '${ms}', true)`;
@@ -49,7 +50,7 @@ export function statementsOn({ query, copy }: Session, place: Place, limits?: Lo
     ends: async (queries) => (await read<TextEnd>('read_ends', queries)).map(endOf),
     runs: (queries) => readPages(copy, `SELECT * FROM ${schema}.read_runs(${literal(JSON.stringify(queries))}) ${forRead}`),
     write: async (changes) =>
-      resultOf(await query(`SELECT ${schema}.write_changes($1, $2) AS result ${forWrite}`, valuesOf(changes))),
+      resultOf(await query(`SELECT ${schema}.write_changes($1, $2, ${hasOnCopies}) AS result ${forWrite}`, valuesOf(changes))),
     append: async (appends) =>
       resultOf(
         await query(`SELECT ${schema}.append_all($1, $2, false, $3) AS result ${forWrite}`, [

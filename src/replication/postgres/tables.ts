@@ -6,7 +6,7 @@ export const TABLES = ['ready_store', 'topics', 'topic_records', 'logs', 'runs',
 
 export function tablesIn(schema: string): string {
   return `
-  CREATE TABLE ${schema}.ready_store (version int PRIMARY KEY, state text);
+  CREATE TABLE ${schema}.ready_store (version int PRIMARY KEY, state text, needs_on_copies boolean NOT NULL DEFAULT false);
   INSERT INTO ${schema}.ready_store VALUES (${VERSION});
 
   -- The row of a name is also its lock. No index has "changed", so an update stays within its page.

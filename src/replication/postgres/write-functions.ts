@@ -132,11 +132,17 @@ function changingIn(schema: string): string {
     RETURN true;
   END $$;
 
-  CREATE FUNCTION ${schema}.write_changes(changes jsonb, data bytea) RETURNS json LANGUAGE plpgsql ${BY_INDEX} AS $$
+  CREATE FUNCTION ${schema}.write_changes(changes jsonb, data bytea, has_on_copies boolean)
+  RETURNS json LANGUAGE plpgsql ${BY_INDEX} AS $$
   DECLARE
     present uuid := ${schema}.present_life();
     results boolean[] := '{}';
   BEGIN
+    -- The peer would count these copies as stored, although the tables of the application lack them.
+    IF NOT has_on_copies AND data <> '' AND EXISTS (SELECT FROM ${schema}.ready_store WHERE needs_on_copies) THEN
+      RAISE 'this store has been opened with onCopies, and this process has none: give onCopies to each process that receives. '
+        'If no process needs it any more, run UPDATE ${schema}.ready_store SET needs_on_copies = false';
+    END IF;
     FOR i IN 0 .. jsonb_array_length(changes) - 1 LOOP
       results := array_append(results, ${schema}.write_change(changes -> i, present, data));
     END LOOP;

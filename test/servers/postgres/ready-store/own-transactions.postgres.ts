@@ -203,3 +203,17 @@ it('the statements of onCopies take effect once, also after it has thrown', asyn
     { topic: 'mail', origin: 'east', body: 'c' },
   ]);
 });
+
+it('a process without onCopies refuses copies once another process has had it, until the advised statement', async () => {
+  const { url } = await application({ onCopies: async () => undefined });
+  const forgetful = await storeAt(url);
+  const storeCopy = () => forgetful.transaction('orders', (topic) => topic.append(0, [Buffer.from('copy')], 'east'));
+  await forgetful.append('orders', [Buffer.from('own')]);
+  const error = await storeCopy().catch((error) => error);
+  expect(error.message).toContain('give onCopies to each process that receives');
+  expect(await readAll(forgetful, 'orders')).toHaveLength(1);
+
+  await query(url, error.message.split(', run ')[1]);
+  await storeCopy();
+  expect(await readAll(forgetful, 'orders')).toHaveLength(2);
+});
