@@ -13,12 +13,14 @@ export class Coordinator {
   readonly preferred = new Map<string, string>();
   /** The last share that each node has read. */
   readonly shares = new Map<string, readonly string[]>();
+  /** When each topic has last appeared in the share of a node. */
+  readonly takenAtMs = new Map<string, number>();
   /** Their `leave` does not arrive. */
   readonly #killed = new Set<string>();
 
   constructor(
     private readonly store: MemoryStore<string>,
-    private readonly time: { schedule(ms: number, work: () => void): unknown },
+    private readonly time: { readonly nowMs: number; schedule(ms: number, work: () => void): unknown },
   ) {}
 
   ownerOf(topic: string): string | undefined {
@@ -55,6 +57,8 @@ export class Coordinator {
     return {
       listTopics: async () => {
         const share = this.store.names().filter((topic) => this.ownerOf(topic) === node);
+        for (const topic of new Set(share).difference(new Set(this.shares.get(node))))
+          this.takenAtMs.set(topic, this.time.nowMs);
         this.shares.set(node, share);
         return share;
       },

@@ -80,11 +80,11 @@ export class Statuses {
   }
 }
 
-/** Only the stored time gives the age of a write from before a start or a join. It is wrong once the clock has gone back. */
-function ageCountsFromMs({ site, startedAtMs, memberships }: Host, write: Written, peer: Site): number {
+/** Only the stored time gives the age of a write from before a start, a join or a take-over. It is wrong once the clock has gone back. */
+function ageCountsFromMs({ site, startedAtMs, memberships, nodes }: Host, write: Written, peer: Site): number {
   if (!site.hasClockGoneBack) return site.shownAtMs(write);
   const joinedAtMs = memberships.find((one) => one.peer === peer)?.joinedAtMs ?? 0;
-  return Math.max(site.shownAtMs(write), startedAtMs, joinedAtMs);
+  return Math.max(site.shownAtMs(write), startedAtMs, joinedAtMs, nodes?.takenAtMs(write.topic.name) ?? 0);
 }
 
 function statusOfTopic({ replication }: Host, { topic }: Written, peer: Site) {

@@ -51,6 +51,10 @@ export class Nodes {
     return this.#together(options.signal);
   }
 
+  takenAtMs(topic: string): number {
+    return this.#coordinator.takenAtMs.get(topic) ?? 0;
+  }
+
   killAll(): void {
     for (const node of this.#running) this.#end(node, true);
   }
