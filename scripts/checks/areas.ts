@@ -48,6 +48,13 @@ const faultRun = (name: string, options: string): Step => ({
   command: `npm run --silent chaos -- --seed 1 --minutes 3 --rate 50 ${options}`,
 });
 
+const onReadyStore = (store: string, tests: string): Step => ({
+  name: `stores:${store}`,
+  command: `vitest run --project ${tests}`,
+  env: { ISTHMUS_STORE_SEEDS: '1-100' },
+  hasTests: true,
+});
+
 const TABLE = {
   replication: onBrokers('replication', 20, 'takeovers, outages, limits, three clusters, many topics'),
   moves: onBrokers('moves', 27, 'moves and cut-overs, also from older versions of Pulsar'),
@@ -68,6 +75,12 @@ const TABLE = {
     minutes: 14,
     tools: ['postgres', 'java'],
     steps: [project('destination')],
+  },
+  stores: {
+    about: 'testBroker on both ready stores, with 100 seeds each',
+    minutes: 60,
+    tools: ['postgres'],
+    steps: [onReadyStore('sqlite', 'slow sqlite/broker'), onReadyStore('postgres', 'postgres ready-store/broker')],
   },
   faults: {
     about: 'random faults on real clusters, for replication, restores and moves',

@@ -68,13 +68,13 @@ async function watchDeletions(url: string): Promise<() => Promise<{ all: number;
   );
   await query(
     url,
-    `CREATE TABLE deletions (transaction xid8, count int);
+    `CREATE TABLE public.deletions (transaction xid8, count int);
     CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$
       BEGIN INSERT INTO public.deletions SELECT pg_current_xact_id(), count(*) FROM gone; RETURN NULL; END $$;
     ${triggers.join(';')}`,
   );
   return async () => {
-    const rows = await query(url, 'SELECT sum(count)::int AS count FROM deletions GROUP BY transaction');
+    const rows = await query(url, 'SELECT sum(count)::int AS count FROM public.deletions GROUP BY transaction');
     const counts = rows.map((row) => row.count);
     return { all: counts.reduce((sum, count) => sum + count, 0), most: Math.max(...counts) };
   };

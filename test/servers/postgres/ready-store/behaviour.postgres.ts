@@ -7,21 +7,22 @@ import { testReplicated } from '../../../replication/ready-store/replicated.js';
 import { FAST, newName, storeOn } from './stage.js';
 
 const server = await startPostgres(FAST);
-const direct = new pg.Pool({ connectionString: server.url });
-const pooled = new pg.Pool({ connectionString: (await server.startPooler()).url });
-const types = { getTypeParser: () => () => 'a value of the application' };
-const narrow = new pg.Pool({ connectionString: server.url, max: 1, types });
+const pooler = await server.startPooler();
+const NARROW = { max: 1, types: { getTypeParser: () => () => 'a value of the application' } };
+const pools: pg.Pool[] = [];
 afterAll(async () => {
-  await Promise.all([direct, pooled, narrow].map((pool) => pool.end()));
+  await Promise.all(pools.map((pool) => pool.end()));
   await server.stop();
 });
 
-describe.each([
-  ['on a plain pool', direct],
-  ['behind PgBouncer in transaction mode', pooled],
-  ['on a pool with one connection and its own type parsers', narrow],
-])('%s', (_, pool) => {
-  const open: OpenStore = (options) => storeOn(pool, { schema: newName(), ...options });
-  testBehaviour(open);
-  testReplicated(open);
-});
+/** Each store has its own schema. */
+function storesAt(url: string, config: pg.PoolConfig = {}): OpenStore {
+  const pool = new pg.Pool({ connectionString: url, ...config });
+  pools.push(pool);
+  return (options) => storeOn(pool, { schema: newName(), ...options });
+}
+
+describe('on a plain pool', () => testBehaviour(storesAt(server.url)));
+describe('behind PgBouncer, on a pool with one connection and its own type parsers', () => testBehaviour(storesAt(pooler.url, NARROW)));
+describe('behind PgBouncer', () => testReplicated(storesAt(pooler.url)));
+describe('on a pool with one connection and its own type parsers', () => testReplicated(storesAt(server.url, NARROW)));

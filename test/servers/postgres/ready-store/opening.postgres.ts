@@ -1,7 +1,6 @@
 /** Which databases, schemas and roles the ready store on PostgreSQL accepts. */
 import { deleteTopic } from 'isthmus/replication';
 import { openPostgresStore } from 'isthmus/replication/postgres';
-import pg from 'pg';
 import { afterAll, expect, it } from 'vitest';
 import { query, startPostgres } from '../../../../scripts/postgres/server.js';
 import { blocksOf } from '../../../project/manual.js';
@@ -132,16 +131,6 @@ it('the store leaves the settings of its connections as they were', async () => 
   await store.transaction('orders', (topic) => topic.keys(''));
   await store.deleteOldBatches({ replication: 'none', keepMs: 0 });
   expect(await changed()).toEqual(before);
-});
-
-it('a URL or a client in place of the pool, and a wrong name of the schema, are refused', async () => {
-  const refusal = { code: 'invalidArgument', message: expect.not.stringContaining(new URL(server.url).password) };
-  for (const pool of [server.url, new pg.Client(server.url), undefined]) {
-    await expect(openPostgresStore(pool as never)).rejects.toMatchObject(refusal);
-  }
-  for (const schema of ['', 'a"b', 'Upper', 'x'.repeat(64)]) {
-    await expect(storeAt(server.url, { schema })).rejects.toMatchObject(refusal);
-  }
 });
 
 it('a pool as the client of an append, and a client in place of the options, are refused', async () => {

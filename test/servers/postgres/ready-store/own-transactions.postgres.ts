@@ -158,6 +158,15 @@ it('a trigger appends with the SQL function, and its batches are copied without 
   expect(stored.map(({ life }) => life)).toEqual(Array(101).fill(await lifeOf(store)));
 });
 
+it('a watcher hears of an append of another program', async () => {
+  const { client, store } = await application();
+  const heard = new Set<string>();
+  store.watch?.((topic) => heard.add(topic));
+  // A hint can be lost while the watch begins.
+  const append = () => client.query("SELECT isthmus.append('new orders', 'order')");
+  await expect.poll(() => append().then(() => [...heard])).toEqual(['new orders']);
+});
+
 it.each([
   ['no topic', "NULL, 'a'", /topic/],
   ['an empty name', "'', 'a'", /topic/],
