@@ -74,6 +74,7 @@ export type {
   ReadLimit,
   SegmentBacklog,
   SegmentRead,
+  StopWatching,
   StoreChanges,
   TopicFacts,
   TopicId,
@@ -81,6 +82,7 @@ export type {
   TopicShare,
   TopicWork,
   TopicWrites,
+  WriteListener,
 } from './cluster/store.js';
 export type { ManualOperation } from './convergence/index.js';
 export {

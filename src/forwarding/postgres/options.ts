@@ -3,14 +3,6 @@ import type pg from 'pg';
 import { checkFunction, checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import { checkSchema } from '../../platform/postgres/index.js';
 
-/** A `Pool` of the package `pg`, or a wrapper of one. `Client` is its `PoolClient`. */
-export interface PostgresPool<Client> {
-  readonly totalCount: number;
-  connect(): Promise<Client>;
-  /** It is never called. TypeScript infers `Client` only if both overloads of `pg` are here. */
-  connect(callback: never): void;
-}
-
 /** A shard of which a destination has a window. */
 export interface StoredShard {
   readonly source: string;

@@ -89,7 +89,7 @@ export class Connections implements Session {
 /** An expression that makes the commit wait for the disk, and keeps a stricter setting. */
 export const DURABLE = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`;
 
-export function queryOn(client: Pick<pg.ClientBase, 'query'>): Query {
+export function queryOn(client: pg.ClientBase): Query {
   return async (text, values = []) => {
     const results: pg.QueryResult<Row> | pg.QueryResult<Row>[] = await client.query<Row>({
       text,

@@ -1,10 +1,11 @@
 /** Gives the stored copies to `onCopies`, within their transaction. */
+import type pg from 'pg';
 import { batchesOf, type TopicChange } from '../ready-store/index.js';
 import type { Borrowed, Connections } from './connections.js';
-import type { PostgresStoreOptions } from './types.js';
+import type { StoredCopies } from './types.js';
 import { COPYING } from './write-functions.js';
 
-export type OnCopies = NonNullable<PostgresStoreOptions<never>['onCopies']>;
+export type OnCopies = (client: pg.PoolClient, copies: StoredCopies) => Promise<unknown>;
 
 export type CopiesHook = (
   borrowed: Borrowed,

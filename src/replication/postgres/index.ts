@@ -5,4 +5,11 @@
  */
 export type { BatchCodec, ReadOptions, ReadyStore, ReadyStoreOptions, RetentionOptions } from '../ready-store/index.js';
 export { openPostgresStore } from './open.js';
-export type { PostgresAppendOptions, PostgresStore, PostgresStoreOptions, StoredCopies } from './types.js';
+export type { PostgresPool } from '../../platform/ports/index.js';
+export type {
+  PostgresAppendOptions,
+  PostgresClient,
+  PostgresStore,
+  PostgresStoreOptions,
+  StoredCopies,
+} from './types.js';

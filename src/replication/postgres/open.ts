@@ -3,17 +3,18 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type pg from 'pg';
 import { checkFunction, checkFunctions, checkObject, isRecord, refuseArgument } from '../../modules/errors.js';
-import { checkSchema, literalQuoter, loadDriver } from '../../platform/postgres/index.js';
+import type { PostgresPool } from '../../platform/ports/index.js';
+import { type ClientPool, checkSchema, literalQuoter, loadDriver } from '../../platform/postgres/index.js';
 import type { MessageHashes } from '../index.js';
 import { checkStoreOptions, checkText, type Database, storeOn } from '../ready-store/index.js';
 import { Connections, queryOn } from './connections.js';
-import { copiesHookOf } from './copies-hook.js';
+import { copiesHookOf, type OnCopies } from './copies-hook.js';
 import { databaseOf, type Parts } from './database.js';
 import { listen } from './listener.js';
 import { channelOf, prepareSchema } from './schema.js';
 import { takeShare } from './share.js';
 import { appendWaiting } from './statements.js';
-import type { PostgresStore, PostgresStoreOptions } from './types.js';
+import type { PostgresClient, PostgresStore, PostgresStoreOptions } from './types.js';
 
 /**
  * Opens the store in a schema of the database to which the pool leads, and creates it if necessary. The pool stays yours. Any number of
@@ -22,17 +23,18 @@ import type { PostgresStore, PostgresStoreOptions } from './types.js';
  *
  * @example
  * ```ts
- * async function write(pool: import('pg').Pool): Promise<void> {
+ * async function write(pool: PostgresPool<PostgresClient>): Promise<void> {
  *   const store = await openPostgresStore(pool);
  *   await store.append('orders', [Buffer.from('order 1')]);
  *   await store.close();
  * }
  * ```
  */
-export async function openPostgresStore<Message extends MessageHashes = MessageHashes>(
-  pool: Pick<pg.Pool, 'connect' | 'totalCount'>,
-  options: PostgresStoreOptions<Message> = {},
+export async function openPostgresStore<Message extends MessageHashes = MessageHashes, Client = PostgresClient>(
+  given: PostgresPool<Client>,
+  options: PostgresStoreOptions<Message, NoInfer<Client>> = {},
 ): Promise<PostgresStore<Message>> {
+  const pool = given as ClientPool;
   if (!isRecord(pool) || typeof pool.connect !== 'function' || typeof pool.totalCount !== 'number') {
     // The value can have a password.
     refuseArgument('the type of the pool', typeof pool, 'a Pool of the package pg, and not a Client or a URL');
@@ -49,7 +51,7 @@ export async function openPostgresStore<Message extends MessageHashes = MessageH
   const hasOnCopies = onCopies !== undefined;
   const place = { schema: `"${schema}"`, sender: randomUUID(), hasOnCopies, literal: literalQuoter(driver) };
   if (hasOnCopies) await connections.script(`UPDATE ${place.schema}.ready_store SET needs_on_copies = true`);
-  const copiesHook = onCopies && copiesHookOf(connections, onCopies);
+  const copiesHook = onCopies && copiesHookOf(connections, onCopies as OnCopies);
   const parts: Parts = { connections, place, copiesHook };
 
   /** The functions that end the listeners and the leases of this store. */
@@ -76,7 +78,7 @@ export async function openPostgresStore<Message extends MessageHashes = MessageH
       if (client === undefined) return store.append(topic, batches);
       checkFunctions('options.client', client, 'query');
       if ('totalCount' in client) refuseArgument('options.client', 'a pool', 'the client that has your transaction');
-      return appendWith(topic, batches, (append) => appendWaiting(queryOn(client), place, append));
+      return appendWith(topic, batches, (append) => appendWaiting(queryOn(client as pg.ClientBase), place, append));
     },
     share() {
       const lease = takeShare(parts, node);

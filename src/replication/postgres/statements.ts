@@ -1,13 +1,5 @@
 /** Calls the functions of the schema. */
-import type {
-  Append,
-  AppendResult,
-  LogEnd,
-  Part,
-  RunsBacklog,
-  Statements,
-  TopicHead,
-} from '../ready-store/index.js';
+import type { Append, AppendResult, LogEnd, Part, RunsBacklog, Statements, TopicHead } from '../ready-store/index.js';
 import { DURABLE, type Query, resultOf, type Session, type Value } from './connections.js';
 import { readPages } from './pages.js';
 
@@ -48,9 +40,12 @@ export function statementsOn({ query, copy }: Session, place: Place, limits?: Lo
     heads: async (topics) => (await read<HeadColumns>('read_heads', topics)).map(headOf),
     records: (keys) => read('read_records', keys),
     ends: async (queries) => (await read<TextEnd>('read_ends', queries)).map(endOf),
-    runs: (queries) => readPages(copy, `SELECT * FROM ${schema}.read_runs(${literal(JSON.stringify(queries))}) ${forRead}`),
+    runs: (queries) =>
+      readPages(copy, `SELECT * FROM ${schema}.read_runs(${literal(JSON.stringify(queries))}) ${forRead}`),
     write: async (changes) =>
-      resultOf(await query(`SELECT ${schema}.write_changes($1, $2, ${hasOnCopies}) AS result ${forWrite}`, valuesOf(changes))),
+      resultOf(
+        await query(`SELECT ${schema}.write_changes($1, $2, ${hasOnCopies}) AS result ${forWrite}`, valuesOf(changes)),
+      ),
     append: async (appends) =>
       resultOf(
         await query(`SELECT ${schema}.append_all($1, $2, false, $3) AS result ${forWrite}`, [

@@ -1,7 +1,11 @@
 /** What the users of the store on PostgreSQL see. */
-import type pg from 'pg';
 import type { MessageHashes, Write } from '../index.js';
 import type { ReadyStore, ReadyStoreOptions } from '../ready-store/index.js';
+
+/** A connection of the package `pg`, such as a `PoolClient`. */
+export interface PostgresClient {
+  query(statement: string | object, values?: unknown[]): Promise<unknown>;
+}
 
 /** The new copies of one topic, for `onCopies`. */
 export interface StoredCopies {
@@ -11,20 +15,21 @@ export interface StoredCopies {
   readonly batches: readonly Uint8Array[];
 }
 
-/** The options of `openPostgresStore`. */
-export interface PostgresStoreOptions<Message extends MessageHashes> extends ReadyStoreOptions<Message> {
+/** The options of `openPostgresStore`. `Client` is the `PoolClient` of the pool. */
+export interface PostgresStoreOptions<Message extends MessageHashes, Client = PostgresClient>
+  extends ReadyStoreOptions<Message> {
   /** The schema for the tables and functions of the store. It is created if necessary. Default `isthmus`. */
   readonly schema?: string | undefined;
   /** The name of this process in errors of other nodes. Default: the host name and the process id. */
   readonly node?: string | undefined;
   /** Runs in the transaction that stores these copies, so its statements on `client` take effect once. If it throws, they are sent again. */
-  onCopies?(client: pg.ClientBase, copies: StoredCopies): Promise<unknown>;
+  onCopies?(client: Client, copies: StoredCopies): Promise<unknown>;
 }
 
 /** The options of `append`. */
 export interface PostgresAppendOptions {
   /** A connection with your open transaction. The batches commit or roll back with it, and their topic is locked until then. */
-  readonly client?: Pick<pg.ClientBase, 'query'> | undefined;
+  readonly client?: PostgresClient | undefined;
 }
 
 /** The topics of one cluster in PostgreSQL. */

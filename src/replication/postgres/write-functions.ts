@@ -163,8 +163,8 @@ function appendingIn(schema: string, channel: string): string {
     ends jsonb := '[]';
   BEGIN
     IF current_setting('${COPYING}', true) = topic_name THEN
-      RAISE 'onCopies has appended to the topic %, whose copies it stores: they would go back and forth for ever', to_json(topic_name)
-        USING HINT = 'Give the trigger the condition WHEN (NOT ${schema}.is_copy()).';
+      RAISE 'onCopies has appended to the topic %, whose copies it stores: they would go back and forth for ever. '
+        'Give the trigger the condition WHEN (NOT ${schema}.is_copy())', to_json(topic_name);
     END IF;
     head := ${schema}.lock_topic(topic_name, waits);
     IF head.name IS NULL THEN RETURN '{"type": "needsLock"}'; END IF;

@@ -15,7 +15,7 @@ export interface BatchCodec<Message extends MessageHashes> {
   /** Returns all messages of a batch, in their order, each with the hashes of its key. */
   decode(batch: Uint8Array): readonly Message[];
   /** Returns a batch with these messages. */
-  encode(messages: readonly Message[]): Uint8Array;
+  encode(messages: readonly NoInfer<Message>[]): Uint8Array;
 }
 
 /** The options that both ready stores have. */

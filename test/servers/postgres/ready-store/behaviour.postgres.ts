@@ -23,6 +23,7 @@ function storesAt(url: string, config: pg.PoolConfig = {}): OpenStore {
 }
 
 describe('on a plain pool', () => testBehaviour(storesAt(server.url)));
-describe('behind PgBouncer, on a pool with one connection and its own type parsers', () => testBehaviour(storesAt(pooler.url, NARROW)));
+describe('behind PgBouncer, on a pool with one connection and its own type parsers', () =>
+  testBehaviour(storesAt(pooler.url, NARROW)));
 describe('behind PgBouncer', () => testReplicated(storesAt(pooler.url)));
 describe('on a pool with one connection and its own type parsers', () => testReplicated(storesAt(server.url, NARROW)));
