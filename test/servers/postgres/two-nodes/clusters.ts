@@ -1,6 +1,6 @@
 /** Three clusters. Each has a server of PostgreSQL, two nodes behind a balancer, and a process with its producers. */
 import { onTestFinished } from 'vitest';
-import { type Relay, startRelay } from '../../../../scripts/postgres/faults.js';
+import { startRelay } from '../../../../scripts/postgres/faults.js';
 import { freePort, type PostgresServer, startPostgres } from '../../../../scripts/postgres/server.js';
 import { bundle } from '../../../support/bundle.js';
 import { type Balancer, startBalancer } from './balancer.js';
@@ -14,8 +14,10 @@ type Name = (typeof NAMES)[number];
 export interface Cluster {
   readonly name: Name;
   readonly server: PostgresServer;
-  /** It stands for the name in DNS that leads to the present primary. */
-  readonly relay: Relay;
+  /** It leads to the present primary. */
+  readonly databaseUrl: string;
+  /** Lets `databaseUrl` lead to another server. Only west has this function. */
+  readonly moveTo: ((url: string) => void) | undefined;
   readonly balancer: Balancer;
   readonly nodes: readonly [Program<NodeCommands>, Program<NodeCommands>];
   readonly producers: Program<ProducerCommands>;
@@ -27,9 +29,10 @@ export async function startClusters(): Promise<readonly [Cluster, Cluster, Clust
   const script = await bundle(new URL('program.ts', import.meta.url));
   const sites = [await startSite('east'), await startSite('west'), await startSite('north')] as const;
 
-  async function startCluster({ name, server, relay, balancer, ports }: (typeof sites)[number]): Promise<Cluster> {
+  async function startCluster({ ports, ...own }: (typeof sites)[number]): Promise<Cluster> {
+    const { name, databaseUrl } = own;
     const peers = sites.filter((site) => site.name !== name);
-    const common = { cluster: name, databaseUrl: relay.url };
+    const common = { cluster: name, databaseUrl };
     const nodeAt = (index: 0 | 1) =>
       new Program<NodeCommands>(script, {
         ...common,
@@ -43,7 +46,7 @@ export async function startClusters(): Promise<readonly [Cluster, Cluster, Clust
     const producers = new Program<ProducerCommands>(script, { ...common, role: 'producers' });
     // All three processes find an empty database.
     await Promise.all([...nodes, producers].map((program) => program.start()));
-    return { name, server, relay, balancer, nodes, producers };
+    return { ...own, nodes, producers };
   }
   return Promise.all([startCluster(sites[0]), startCluster(sites[1]), startCluster(sites[2])]);
 }
@@ -52,8 +55,10 @@ async function startSite(name: Name) {
   // No test ends the machine, so a write that has reached the operating system is durable.
   const server = await startPostgres({ fsync: 'off' });
   onTestFinished(server.stop);
-  const relay = await startRelay(server.url);
-  onTestFinished(relay.close);
+  // The relay stands for a name in DNS.
+  const relay = name === 'west' ? await startRelay(server.url) : undefined;
+  onTestFinished(() => relay?.close());
   const ports = [await freePort(), await freePort()] as const;
-  return { name, server, relay, ports, balancer: await startBalancer(ports) };
+  const balancer = await startBalancer(ports);
+  return { name, server, databaseUrl: (relay ?? server).url, moveTo: relay?.moveTo, ports, balancer };
 }

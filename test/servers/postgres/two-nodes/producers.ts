@@ -17,7 +17,7 @@ export interface TimedWrite extends Produced {
 
 export type ProducerCommands = Awaited<ReturnType<typeof runProducers>>;
 
-const PAUSE_MS = 40;
+const PAUSE_MS = 100;
 /** A producer stays with a topic for so many writes, so that a fault finds several of them on their way. */
 const WRITES_IN_A_ROW = 3;
 const ROLLBACK_EVERY = 10;

@@ -19,21 +19,25 @@ export async function runTwoNodes(size: Size): Promise<void> {
   const [east, west, north] = run.clusters;
   const replica = await west.server.startReplica();
 
-  // 1. All clusters create the same topics at the same time.
+  logStep('1. All clusters create the same topics at the same time.');
   await Promise.all(run.clusters.map(({ producers }) => producers.call('writeOnce', run.topics)));
   await run.expectEachBatchOnceAtRest();
 
-  // 2. A node of east dies, and stays away until the other node has sent a new message of each topic.
+  logStep('2. A node of east dies, and stays away until the other node has sent all topics.');
   await run.whileWriting(async () => {
     await east.nodes[0].end('SIGKILL');
     const killedAtMs = Date.now();
     await east.producers.call('writeOnce', run.topics);
+    const writtenAfterMs = Date.now() - killedAtMs;
     await run.untilEverywhere(({ origin, startedAtMs }) => origin === 'east' && startedAtMs >= killedAtMs);
-    console.log(`all topics of a dead node flowed again after ${(Date.now() - killedAtMs) / 1_000} s`);
+    const flowedAfterMs = Date.now() - killedAtMs;
+    console.log(
+      `after the kill, each topic had a write within ${writtenAfterMs} ms, and its copies within ${flowedAfterMs} ms`,
+    );
     await east.nodes[0].start();
   });
 
-  // 3. Each node of north is replaced in turn.
+  logStep('3. Each node of north is replaced in turn.');
   await run.whileWriting(async () => {
     for (const node of north.nodes) {
       expect(await node.end('SIGTERM'), 'the exit code of a node that has stopped').toBe(0);
@@ -43,7 +47,8 @@ export async function runTwoNodes(size: Size): Promise<void> {
     }
   });
 
-  // 4. The replica of west misses messages of all clusters, and then takes over. No node restarts, so each must notice that by itself.
+  // No node restarts, so each node must notice the failover by itself.
+  logStep('4. The replica of west misses messages of all clusters, and then takes over.');
   await replica.stopStreaming();
   await Promise.all(run.clusters.map(({ producers }) => producers.call('writeOnce', run.topics)));
   await run.untilEverywhere(() => true);
@@ -53,13 +58,14 @@ export async function runTwoNodes(size: Size): Promise<void> {
     await replica.takeOver();
     kept = new Set((await storedOn('west', replica.url)).map(({ data }) => data));
     movedAtMs = Date.now();
-    west.relay.moveTo(replica.url);
+    west.moveTo?.(replica.url);
   });
   const lost = run.produced.filter(({ data, startedAtMs }) => startedAtMs < movedAtMs && !kept.has(data));
   expect(new Set(lost.map(({ origin }) => origin))).toEqual(new Set(NAMES));
   run.dropped = new Set(lost.filter(({ origin }) => origin === 'west').map(({ data }) => data));
   await run.untilEverywhere(() => true);
 
+  logStep('5. All clusters come to rest.');
   await run.expectEachBatchOnceAtRest();
   await run.expectNoFaults();
   console.log(`${run.produced.length} writes to ${size.topics} topics; the replica had missed ${lost.length}`);
@@ -102,10 +108,13 @@ class Run {
   async untilEverywhere(isChosen: (write: TimedWrite) => boolean): Promise<void> {
     await this.#takeWrites();
     const awaited = this.produced.filter((one) => one.isAcknowledged && !this.dropped.has(one.data) && isChosen(one));
-    for (const { name, relay } of this.clusters) {
+    for (const { name, databaseUrl } of this.clusters) {
+      let lacking = awaited;
       const missing = async () => {
-        const stored = new Set((await storedOn(name, relay.url)).map(({ data }) => data));
-        return awaited.filter(({ data }) => !stored.has(data)).slice(0, 5);
+        const sinceMs = lacking.reduce((earliest, { startedAtMs }) => Math.min(earliest, startedAtMs), Date.now());
+        const stored = new Set((await storedOn(name, databaseUrl, sinceMs - 1)).map(({ data }) => data));
+        lacking = lacking.filter(({ data }) => !stored.has(data));
+        return lacking.slice(0, 5);
       };
       await expect.poll(missing, { ...PATIENCE, message: `the messages that ${name} lacks` }).toEqual([]);
     }
@@ -145,7 +154,7 @@ class Run {
     const stored = await this.#stored();
     const dropped = [...this.dropped].map((data) => ({ data }));
     const evidence = { clusters: NAMES, stored, produced: this.produced, dropped };
-    expect(await judge(this.clusters[0].relay.url, evidence)).toEqual(NO_FAULTS);
+    expect(await judge(this.clusters[0].databaseUrl, evidence)).toEqual(NO_FAULTS);
     const acknowledged = new Set(this.produced.filter((one) => one.isAcknowledged).map(({ data }) => data));
     expect(overtaken(stored.filter(({ data }) => acknowledged.has(data))).slice(0, 5)).toEqual([]);
 
@@ -173,10 +182,11 @@ class Run {
   }
 
   async #stored(): Promise<StoredMessage[]> {
-    return (await Promise.all(this.clusters.map(({ name, relay }) => storedOn(name, relay.url)))).flat();
+    return (await Promise.all(this.clusters.map(({ name, databaseUrl }) => storedOn(name, databaseUrl)))).flat();
   }
 }
 
+const logStep = (text: string) => console.log(`${new Date().toISOString()} ${text}`);
 const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
 const crossingsOf = ({ balancer }: Cluster) => balancer.crossings.length;
 

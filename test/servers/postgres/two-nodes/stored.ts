@@ -5,11 +5,13 @@ import { type MessageId, messagesIn, textOf } from './messages.js';
 
 export interface StoredMessage extends StoredRow, MessageId {}
 
-const RUNS = 'SELECT topic, count, frames FROM isthmus.runs JOIN isthmus.logs ON id = log_id ORDER BY last';
+/** The position `last` is at least the time of the run, in microseconds. */
+const RUNS =
+  'SELECT topic, count, frames FROM isthmus.runs JOIN isthmus.logs ON id = log_id WHERE last >= $1 ORDER BY last';
 
-export async function storedOn(cluster: string, url: string): Promise<StoredMessage[]> {
+export async function storedOn(cluster: string, url: string, sinceMs = 0): Promise<StoredMessage[]> {
   const stored: StoredMessage[] = [];
-  for (const { topic, count, frames } of await query(url, RUNS)) {
+  for (const { topic, count, frames } of await query(url, RUNS, [1_000 * sinceMs])) {
     const messages = messagesIn(frames);
     if (messages.length !== count) throw new Error(`a run of ${topic} counts ${count}, and has ${messages.length}`);
     for (const id of messages) stored.push({ ...id, cluster, topic, place: stored.length, data: textOf(id) });
