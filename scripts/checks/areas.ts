@@ -71,8 +71,8 @@ const TABLE = {
   },
   destination: {
     about:
-      'the PostgreSQL destination under slow faults and on PostgreSQL 17, and its recipes, with a schema registry for Avro',
-    minutes: 14,
+      'the PostgreSQL destination under slow faults and on PostgreSQL 17, and its recipes, with a schema registry for Avro; three clusters of two nodes',
+    minutes: 18,
     tools: ['postgres', 'java'],
     steps: [project('destination')],
   },

@@ -61,7 +61,9 @@ export function appending({ producers, topics, count, messageBytes, hasClient }:
 async function checkProducers(log: Log, topics: number, producers: number, expected: number): Promise<void> {
   const counts = Array<number>(producers).fill(0);
   for (let topic = 0; topic < topics; topic++) {
-    for (const message of (await Array.fromAsync(log.read(topicName(topic)))).flat()) {
+    const messages: Uint8Array[] = [];
+    for await (const page of log.read(topicName(topic))) messages.push(...page);
+    for (const message of messages) {
       const producer = Buffer.from(message.subarray(0, 4)).readUInt32BE();
       const index = counts[producer] ?? 0;
       if (producer % topics !== topic || !messageOf(producer, index, message.length).equals(message)) {
