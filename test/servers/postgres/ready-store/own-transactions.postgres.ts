@@ -218,11 +218,11 @@ it('a process without onCopies refuses copies once another process has had it, u
   const forgetful = await storeAt(url);
   const storeCopy = () => forgetful.transaction('orders', (topic) => topic.append(0, [Buffer.from('copy')], 'east'));
   await forgetful.append('orders', [Buffer.from('own')]);
-  const error = await storeCopy().catch((error) => error);
-  expect(error.message).toContain('give onCopies to each process that receives');
+  const error = String(await storeCopy().catch((thrown: unknown) => thrown));
+  expect(error).toContain('give onCopies to each process that receives');
   expect(await readAll(forgetful, 'orders')).toHaveLength(1);
 
-  await query(url, error.message.split(', run ')[1]);
+  await query(url, error.split(', run ')[1] ?? '');
   await storeCopy();
   expect(await readAll(forgetful, 'orders')).toHaveLength(2);
 });
