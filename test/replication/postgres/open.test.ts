@@ -20,7 +20,7 @@ it.each([
   { schema: 'a"b' },
   { schema: 'Upper' },
   { schema: 'x'.repeat(64) },
-  { node: 'a\0b' },
+  { node: 7 },
   { onCopies: 'yes' },
 ])('the options %o are refused before a connection is opened', async (options) => {
   const pool = { connect: vi.fn(), totalCount: 0 };

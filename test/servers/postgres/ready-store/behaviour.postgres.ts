@@ -23,7 +23,8 @@ function storesAt(url: string, config: pg.PoolConfig = {}): OpenStore {
 }
 
 describe('on a plain pool', () => testBehaviour(storesAt(server.url)));
-describe('behind PgBouncer, on a pool with one connection and its own type parsers', () => testBehaviour(storesAt(pooler.url, NARROW)));
+describe('behind PgBouncer, on a pool with one connection and its own type parsers', () =>
+  testBehaviour(storesAt(pooler.url, NARROW)));
 describe('behind PgBouncer', () => testReplicated(storesAt(pooler.url)));
 describe('on a pool with one connection and its own type parsers', () => testReplicated(storesAt(server.url, NARROW)));
 describe('on a pool in the pipeline mode of pg', () => testReplicated(storesAt(server.url, { pipeline: true })));
