@@ -1,5 +1,5 @@
 /** The functions in the database that read many topics at once. The server keeps their plans, also behind a pooler. */
-import { HEADER_BYTES, READ_BYTES } from '../ready-store/index.js';
+import { FEW_RECORDS, HEADER_BYTES, READ_BYTES } from '../ready-store/index.js';
 
 /** Each plan uses the primary keys, however wrong the statistics of a table are. A sort would read a whole backlog for each page. */
 export const BY_INDEX = `SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off
@@ -21,13 +21,18 @@ export function readFunctionsIn(schema: string): string {
     END LOOP;
   END $$;
 
-  CREATE FUNCTION ${schema}.read_heads(names jsonb) RETURNS json LANGUAGE plpgsql ${BY_INDEX} AS $$
+  CREATE FUNCTION ${schema}.read_heads(queries jsonb) RETURNS json LANGUAGE plpgsql ${BY_INDEX} AS $$
   DECLARE
     present uuid := ${schema}.present_life();
   BEGIN
     RETURN (
-      SELECT json_agg(json_build_array(coalesce(is_live, false), coalesce(generation, 0), layout, present))
-      FROM jsonb_array_elements_text(names) AS asked LEFT JOIN ${schema}.topics ON name = asked.value);
+      SELECT json_agg(json_build_array(coalesce(is_live, false), coalesce(generation, 0), layout, present,
+        CASE WHEN "withRecords" THEN (
+          SELECT CASE WHEN count(*) <= ${FEW_RECORDS} THEN coalesce(json_agg(json_build_array(key, value)), '[]') END
+          FROM (SELECT key, value FROM ${schema}.topic_records WHERE topic = asked.topic LIMIT ${FEW_RECORDS + 1}) AS few
+        ) END))
+      FROM jsonb_to_recordset(queries) AS asked (topic text, "withRecords" boolean)
+      LEFT JOIN ${schema}.topics ON name = asked.topic);
   END $$;
 
   CREATE FUNCTION ${schema}.read_records(keys jsonb) RETURNS json LANGUAGE plpgsql STABLE ${BY_INDEX} AS $$

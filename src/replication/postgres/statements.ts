@@ -1,5 +1,5 @@
 /** Calls the functions of the schema. */
-import type { Append, AppendResult, LogEnd, Part, RunsBacklog, Statements, TopicHead } from '../ready-store/index.js';
+import type { Append, AppendResult, LogEnd, Part, RunsBacklog, Statements, HeadResult } from '../ready-store/index.js';
 import { DURABLE, type Query, resultOf, type Session, type Value } from './connections.js';
 import { readPages } from './pages.js';
 
@@ -20,7 +20,7 @@ export interface LockLimits {
   readonly writeMs: number;
 }
 
-type HeadColumns = [exists: boolean, generation: number, layout: string | null, life: string];
+type HeadColumns = [exists: boolean, generation: number, layout: string | null, life: string, records: HeadResult['records']];
 
 interface TextEnd extends Omit<LogEnd, 'backlog'> {
   readonly backlog: (Omit<RunsBacklog, 'first'> & { first: { last: number; count: number; frames: string } }) | null;
@@ -37,7 +37,7 @@ export function statementsOn({ query, copy }: Session, place: Place, limits?: Lo
     resultOf(await query(`SELECT ${schema}.${name}($1) AS result ${forRead}`, [JSON.stringify(inputs)]));
 
   return {
-    heads: async (topics) => (await read<HeadColumns>('read_heads', topics)).map(headOf),
+    heads: async (queries) => (await read<HeadColumns>('read_heads', queries)).map(headOf),
     records: (keys) => read('read_records', keys),
     ends: async (queries) => (await read<TextEnd>('read_ends', queries)).map(endOf),
     runs: (queries) =>
@@ -81,8 +81,8 @@ function valuesOf(inputs: readonly { readonly parts: readonly Part[] }[]): Value
   return [json, first !== undefined && second === undefined ? first : Buffer.concat(allFrames)];
 }
 
-function headOf([exists, generation, layout, life]: HeadColumns): TopicHead {
-  return { exists, generation, layout, life };
+function headOf([exists, generation, layout, life, records]: HeadColumns): HeadResult {
+  return { head: { exists, generation, layout, life }, records };
 }
 
 function endOf({ last, backlog }: TextEnd): LogEnd {

@@ -99,10 +99,10 @@ export class Attempt {
   /** Throws unless all values that were read without the lock belong to one moment. */
   async checkReads(): Promise<void> {
     const { topic, shared } = this;
-    const { reads, expectedHead, expectedRecords } = this.#draft;
-    if (this.lock.taken !== undefined || reads < 2) return;
+    const { isOfOneMoment, expectedHead, expectedRecords } = this.#draft;
+    if (this.lock.taken !== undefined || isOfOneMoment) return;
     const areSame = await Promise.all([
-      expectedHead === undefined || shared.heads(topic).then((head) => isSameHead(head, expectedHead)),
+      expectedHead === undefined || shared.heads({ topic, withRecords: false }).then(({ head }) => isSameHead(head, expectedHead)),
       ...Array.from(expectedRecords, async ([key, text]) => (await shared.records({ topic, key })) === text),
     ]);
     if (areSame.includes(false)) this.#refuse();
@@ -110,21 +110,23 @@ export class Attempt {
 
   async #head(): Promise<TopicHead> {
     const draft = this.#draft;
-    const stored = draft.expectedHead ?? (await (await this.#calls()).heads(this.topic));
-    if (draft !== this.#draft) return this.#head();
-    draft.expectedHead ??= stored;
-    return { ...draft.expectedHead, ...draft.row };
+    if (draft.expectedHead !== undefined) return { ...draft.expectedHead, ...draft.row };
+    const { head, records } = await (await this.#calls()).heads({ topic: this.topic, withRecords: true });
+    // Other calls of the work can have come in between.
+    if (draft.reads === 0 && records !== null) draft.allRecords = new Map(records);
+    draft.expectedHead ??= head;
+    return this.#head();
   }
 
   async #get(key: string): Promise<string | undefined> {
     checkText('the key', key);
     const draft = this.#draft;
-    if (draft.recordOf(key) === undefined) {
+    if (draft.read(key) === undefined) {
       const stored = await (await this.#calls()).records({ topic: this.topic, key });
       if (draft !== this.#draft) return this.#get(key);
-      if (!draft.expectedRecords.has(key)) draft.expectedRecords.set(key, stored);
+      if (draft.read(key) === undefined) draft.expectedRecords.set(key, stored);
     }
-    return draft.recordOf(key) ?? undefined;
+    return draft.read(key) ?? undefined;
   }
 
   async #saveRow(columns: Partial<TopicRow>): Promise<void> {

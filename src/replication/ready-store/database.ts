@@ -16,6 +16,18 @@ export interface TopicHead extends TopicRow {
   readonly life: string;
 }
 
+export interface HeadQuery {
+  readonly topic: string;
+  /** A transaction nearly always reads some records next. */
+  readonly withRecords: boolean;
+}
+
+export interface HeadResult {
+  readonly head: TopicHead;
+  /** All records of the topic at the same moment. It may be null in any case, and is null beyond `FEW_RECORDS`. */
+  readonly records: readonly (readonly [key: string, text: string])[] | null;
+}
+
 export interface RecordKey {
   readonly topic: string;
   readonly key: string;
@@ -118,7 +130,7 @@ export type AppendResult =
 
 /** Each function with a list is one statement, and returns one result for each element. */
 export interface Statements {
-  heads(topics: readonly string[]): Promise<TopicHead[]>;
+  heads(queries: readonly HeadQuery[]): Promise<HeadResult[]>;
   records(keys: readonly RecordKey[]): Promise<(string | null)[]>;
   /** It may leave out the last queries, to limit the size of its result. */
   runs(queries: readonly RunsQuery[]): Promise<RunsPage[]>;
@@ -175,6 +187,8 @@ export interface Database extends Statements {
   listen?(onWrite: (topic: string) => void): () => void;
   close(): Promise<void>;
 }
+
+export const FEW_RECORDS = 12;
 
 /** A read of many topics ends after the topic with which its frames exceed this size. */
 export const READ_BYTES = 8 * 2 ** 20;

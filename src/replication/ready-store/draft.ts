@@ -4,6 +4,8 @@ import type { Part, TopicChange, TopicHead } from './database.js';
 export class Draft {
   expectedHead: TopicHead | undefined;
   readonly expectedRecords = new Map<string, string | null>();
+  /** All records at the moment of `expectedHead`, if they have come with it. */
+  allRecords: ReadonlyMap<string, string> | undefined;
   row: TopicChange['row'] = null;
   readonly records = new Map<string, string | null>();
   parts: Part[] = [];
@@ -14,6 +16,10 @@ export class Draft {
 
   get reads(): number {
     return this.expectedRecords.size + Number(this.expectedHead !== undefined);
+  }
+
+  get isOfOneMoment(): boolean {
+    return this.reads < 2 || this.allRecords !== undefined;
   }
 
   get hasWrites(): boolean {
@@ -38,9 +44,11 @@ export class Draft {
   }
 
   /** Returns undefined if only the database knows the record, and null if there is none. */
-  recordOf(key: string): string | null | undefined {
+  read(key: string): string | null | undefined {
     if (this.records.has(key)) return this.records.get(key);
-    return this.#clears ? null : this.expectedRecords.get(key);
+    if (this.#clears) return null;
+    if (this.allRecords !== undefined) this.expectedRecords.set(key, this.allRecords.get(key) ?? null);
+    return this.expectedRecords.get(key);
   }
 
   clear(): void {

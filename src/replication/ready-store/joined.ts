@@ -19,7 +19,7 @@ export type Calls = {
 
 export function joinedCalls(statements: Statements): Calls {
   return {
-    heads: joined((topics) => statements.heads(topics)),
+    heads: joined((queries) => statements.heads(queries)),
     records: joined((keys) => statements.records(keys)),
     runs: joined((queries) => statements.runs(queries)),
     ends: joined((queries) => statements.ends(queries)),

@@ -20,7 +20,7 @@ export function readsOf(calls: Calls, layouts: Layouts, topic: string): Required
   return {
     async facts() {
       checkTopic(topic);
-      return layouts.factsOf(await calls.heads(topic));
+      return layouts.factsOf((await calls.heads({ topic, withRecords: false })).head);
     },
     async get(key) {
       checkTopic(topic);

@@ -110,7 +110,8 @@ export function databaseOf({ reader, writer, users }: OpenFile, timeoutMs: numbe
 
 function statementsIn(read: InTransaction, write: InTransaction): Statements {
   return {
-    heads: (topics) => read((connection, life) => topics.map((topic) => headOf(connection, topic, life))),
+    heads: (queries) =>
+      read((connection, life) => queries.map(({ topic }) => ({ head: headOf(connection, topic, life), records: null }))),
     records: (keys) => read((connection) => keys.map((key) => recordOf(connection, key))),
     runs: (queries) => read((connection) => pagesOf(connection, queries)),
     ends: (queries) => read((connection) => queries.map((query) => endOf(connection, query))),
