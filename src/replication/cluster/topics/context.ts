@@ -3,7 +3,7 @@ import type { BatchFormat, Layout, RebatchBudget } from '../../send-queue/index.
 import type { ReadHabit } from '../../send-queue/internal.js';
 import type { ClusterClock } from '../clock.js';
 import type { ClusterSettings } from '../settings.js';
-import type { Sharing } from '../sharing.js';
+import type { NodeShare } from '../node-share.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import type { StoreAccess } from '../store-access.js';
 import type { Described } from '../wire/index.js';
@@ -36,7 +36,7 @@ export interface Context<Data, Message> {
   /** Each call for a topic goes through `access`. */
   readonly store: Pick<ClusterStore<Data>, 'listTopics' | 'changes'>;
   /** Undefined if this process sends all topics. */
-  readonly sharing: Sharing | undefined;
+  readonly sharing: NodeShare | undefined;
   readonly access: StoreAccess<Data>;
   readonly settings: ClusterSettings;
   readonly format: BatchFormat<Data, Message>;

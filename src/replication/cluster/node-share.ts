@@ -8,7 +8,7 @@ import type { ClusterStore, TopicShare } from './store.js';
 /** So long does the end of a replication wait for `leave`. Without it, the other nodes only take over later. */
 const LEAVE_MS = 2_000;
 
-export class Sharing {
+export class NodeShare {
   #held: TopicShare | undefined;
   /** Undefined until the record of the cluster has been accepted for the first time. */
   #maySend: boolean | undefined;
@@ -20,8 +20,8 @@ export class Sharing {
   ) {}
 
   /** Returns undefined for a store whose one process sends all topics. */
-  static of(store: Pick<ClusterStore<unknown>, 'share'>, clock: ClusterClock): Sharing | undefined {
-    return store.share && new Sharing(store.share.bind(store), clock);
+  static of(store: Pick<ClusterStore<unknown>, 'share'>, clock: ClusterClock): NodeShare | undefined {
+    return store.share && new NodeShare(store.share.bind(store), clock);
   }
 
   /** Before that, an empty share would look like a node that has nothing to do. */
