@@ -776,7 +776,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a node that cannot use the record keeps its share',
-    'sharing.ts',
+    'node-share.ts',
     'if (!isAccepted) this.#leave();',
     '',
     'nodes',
