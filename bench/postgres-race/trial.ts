@@ -15,8 +15,8 @@ export interface Result {
   readonly nodeCpuMs: number;
 }
 
-/** The share of the steady writes that goes before them. It opens connections, and lets the work for the backlog end. */
-const LEAD_IN = 0.25;
+/** So many times the steady writes go before them. They open connections, and let the work for the backlog end. */
+const LEAD_IN = 2;
 
 export async function runTrial(
   stage: Stage,

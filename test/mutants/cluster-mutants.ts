@@ -585,7 +585,7 @@ const ROWS: readonly Row[] = [
   [
     'a direct send trusts its read without the facts',
     'topics/direct-send.ts',
-    'if (!this.#isOver) pair.topic.takeFacts(facts);',
+    'if (!this.#isOver) this.pair.topic.takeFacts(facts);',
     'void facts;',
     'direct-send',
     'is not sent as a batch of the generation before',

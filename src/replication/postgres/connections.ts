@@ -10,7 +10,7 @@ const GRACE_MS = 1_000;
 /** All columns are text, because the host may have changed the parsers of `pg`. */
 export type Row = Readonly<Record<string, string | null | undefined>>;
 
-export type Value = string | number | boolean | Uint8Array;
+export type Value = string | number | null | Uint8Array;
 
 /** Returns the rows of the last statement of the text. Only a text with one statement can have values. */
 export type Query = (text: string, values?: readonly Value[]) => Promise<Row[]>;

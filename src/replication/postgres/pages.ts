@@ -1,5 +1,5 @@
 /** Reads runs by a binary COPY. For any other statement, `pg` takes bytes only as text, at twice their size. */
-import type { Run, RunsPage } from '../ready-store/index.js';
+import type { Run, RunsPage, TopicHead } from '../ready-store/index.js';
 import type { Session } from './connections.js';
 
 /** The signature, the flags and the length of an empty extension. They come with the first row. */
@@ -18,7 +18,7 @@ export async function readPages(copy: Session['copy'], select: string): Promise<
     if (count === undefined || count === null) return;
     const position = last ? Number(last.readBigInt64BE()) : null;
     if (position === null || !frames) {
-      pages.push({ runs, deletedUpTo: position });
+      pages.push({ runs, deletedUpTo: position, headAtEnd: origin && life ? headOf(origin, life) : null });
       runs = [];
       return;
     }
@@ -31,6 +31,11 @@ export async function readPages(copy: Session['copy'], select: string): Promise<
     });
   });
   return pages;
+}
+
+function headOf(columns: Buffer, life: Buffer): TopicHead {
+  const [exists, generation, layout] = JSON.parse(columns.toString());
+  return { exists, generation, layout, life: life.toString() };
 }
 
 function fieldsOf(row: Buffer, start: number): (Buffer | null)[] {

@@ -6,11 +6,12 @@ export const BY_INDEX = `SET enable_seqscan = off SET enable_bitmapscan = off SE
   SET enable_hashjoin = off SET enable_mergejoin = off SET jit = off SET plan_cache_mode = force_generic_plan`;
 
 export function readFunctionsIn(schema: string): string {
+  // A copy or a restore has another start of the server, another database, or another file for its tables.
+  const here = `extract(epoch FROM pg_postmaster_start_time()) || ' ' || pg_relation_filepath('${schema}.topics')`;
   return `
-  -- A copy or a restore has another start of the server, another database, or another file for its tables.
   CREATE FUNCTION ${schema}.present_life() RETURNS uuid LANGUAGE plpgsql AS $$
   DECLARE
-    here text := extract(epoch FROM pg_postmaster_start_time()) || ' ' || pg_relation_filepath('${schema}.topics');
+    here text := ${here};
     present uuid;
   BEGIN
     LOOP
@@ -44,7 +45,8 @@ export function readFunctionsIn(schema: string): string {
       FROM jsonb_array_elements(keys) AS asked);
   END $$;
 
-  -- A row with the count 0 ends the runs of each query, and has deleted_up_to. All statements of a stable function see one moment.
+  -- A row with the count 0 follows the runs of each query. It has deleted_up_to, and at the end of the log the topic and the present life.
+  -- All statements of a stable function see one moment.
   CREATE FUNCTION ${schema}.read_runs(queries jsonb)
   RETURNS TABLE (run_last bigint, run_count int, run_origin text, run_life text, run_frames bytea)
   LANGUAGE plpgsql STABLE ${BY_INDEX} SET work_mem = '64MB' AS $$
@@ -53,18 +55,23 @@ export function readFunctionsIn(schema: string): string {
     batches bigint;
     bytes bigint;
     all_bytes bigint := 0;
+    is_full boolean;
   BEGIN
     FOR query IN
-      SELECT id, deleted_up_to, after, starts_after, "maxBatches", "maxBytes", "ignoresCopyData"
+      SELECT id, deleted_up_to, after, starts_after, "maxBatches", "maxBytes", "ignoresCopyData",
+        json_build_array(coalesce(is_live, false), coalesce(generation, 0), layout)::text AS head,
+        (SELECT life::text FROM ${schema}.lives WHERE place = ${here}) AS life
       FROM jsonb_to_recordset(queries)
         AS asked (topic text, "segmentId" int, after bigint, "maxBatches" int, "maxBytes" int, "ignoresCopyData" boolean)
       LEFT JOIN ${schema}.logs ON logs.topic = asked.topic AND segment_id = "segmentId"
+      LEFT JOIN ${schema}.topics ON name = asked.topic
     LOOP
+      is_full := false;
       batches := 0;
       bytes := 0;
       -- The index keeps the entries of deleted runs until a vacuum, so the scan begins after them.
       FOR run_last, run_count, run_origin, run_life, run_frames IN
-        SELECT last, count, origin, life::text, CASE WHEN origin IS NULL OR NOT query."ignoresCopyData" THEN frames ELSE '' END
+        SELECT last, count, origin, runs.life::text, CASE WHEN origin IS NULL OR NOT query."ignoresCopyData" THEN frames ELSE '' END
         FROM ${schema}.runs WHERE log_id = query.id AND last > greatest(query.after, query.starts_after) ORDER BY last
       LOOP
         RETURN NEXT;
@@ -72,11 +79,14 @@ export function readFunctionsIn(schema: string): string {
         IF run_last - run_count >= query.after THEN
           bytes := bytes + greatest(0, octet_length(run_frames) - run_count * ${HEADER_BYTES});
         END IF;
-        EXIT WHEN batches >= query."maxBatches" OR bytes >= query."maxBytes";
+        is_full := batches >= query."maxBatches" OR bytes >= query."maxBytes";
+        EXIT WHEN is_full;
       END LOOP;
 
       run_last := query.deleted_up_to;
       run_count := 0;
+      run_origin := CASE WHEN NOT is_full THEN query.head END;
+      run_life := query.life;
       run_frames := NULL;
       RETURN NEXT;
       all_bytes := all_bytes + bytes + batches * ${HEADER_BYTES};

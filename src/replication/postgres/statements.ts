@@ -22,6 +22,10 @@ export interface LockLimits {
 
 type HeadColumns = [exists: boolean, generation: number, layout: string | null, life: string, records: HeadResult['records']];
 
+type PartResult =
+  | Exclude<AppendResult, { type: 'stored' }>
+  | { type: 'stored'; generation: number; life: string; segmentId: number; last: number };
+
 interface TextEnd extends Omit<LogEnd, 'backlog'> {
   readonly backlog: (Omit<RunsBacklog, 'first'> & { first: { last: number; count: number; frames: string } }) | null;
 }
@@ -46,35 +50,49 @@ export function statementsOn({ query, copy }: Session, place: Place, limits?: Lo
       resultOf(
         await query(`SELECT ${schema}.write_changes($1, $2, ${hasOnCopies}) AS result ${forWrite}`, valuesOf(changes)),
       ),
-    append: async (appends) =>
-      resultOf(
-        await query(`SELECT ${schema}.append_all($1, $2, false, $3) AS result ${forWrite}`, [
-          ...valuesOf(appends),
-          sender,
-        ]),
-      ),
+    async append(appends) {
+      const text = `SELECT ${schema}.append_all($1, $2, false, $3) AS result ${forWrite}`;
+      const results = resultOf<PartResult[]>(await query(text, [...valuesOf(appends), sender]));
+      return appends.map(({ parts }) => joinResults(results.splice(0, parts.length)));
+    },
   };
 }
 
 /** Appends in a transaction of the application, whose settings stay as they are. */
-export async function appendWaiting(
-  query: Query,
-  { schema }: Place,
-  append: Append,
-): Promise<AppendResult | undefined> {
-  const rows = await query(`SELECT ${schema}.append_all($1, $2, true, '') AS result`, valuesOf([append]));
-  return resultOf<AppendResult[]>(rows)[0];
+export async function appendWaiting(query: Query, { schema }: Place, append: Append): Promise<AppendResult> {
+  const [part, second] = append.parts;
+  if (part === undefined || second !== undefined) {
+    const text = `SELECT ${schema}.append_all($1, $2, true, '') AS result`;
+    return joinResults(resultOf(await query(text, valuesOf([append]))));
+  }
+  const { counts, sizes } = arraysOf(part);
+  const text = `SELECT ${schema}.append_part($1, $2, $3, $4, $5, $6, 0, '') AS result`;
+  const values = [append.topic, append.layout, part.segmentId, counts, sizes, part.frames];
+  return joinResults([resultOf(await query(text, values))]);
+}
+
+function joinResults(results: readonly PartResult[]): AppendResult {
+  const [first = { type: 'needsLock' }] = results;
+  if (first.type !== 'stored') return first;
+  const ends = results.flatMap((one) => (one.type === 'stored' ? [[one.segmentId, one.last] as const] : []));
+  return { type: 'stored', generation: first.generation, life: first.life, ends };
+}
+
+/** The runs of a part, as the texts of two arrays. */
+function arraysOf({ runs }: Part): { readonly counts: string; readonly sizes: string } {
+  return { counts: `{${runs.map(([count]) => count)}}`, sizes: `{${runs.map(([, size]) => size)}}` };
 }
 
 /** Returns the inputs as JSON, and all their frames as one binary value. Each part names its start in that value. */
 function valuesOf(inputs: readonly { readonly parts: readonly Part[] }[]): Value[] {
   const allFrames: Uint8Array[] = [];
   let bytes = 0;
-  function placed({ frames, ...part }: Part) {
+  function placed(part: Part) {
+    const { segmentId, origin, frames } = part;
     const start = bytes;
     allFrames.push(frames);
     bytes += frames.length;
-    return { ...part, start };
+    return { segmentId, origin, start, ...arraysOf(part) };
   }
   const json = JSON.stringify(inputs.map((input) => ({ ...input, parts: input.parts.map(placed) })));
   const [first, second] = allFrames;

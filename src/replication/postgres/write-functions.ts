@@ -5,7 +5,7 @@ import { BY_INDEX } from './read-functions.js';
 /** While `onCopies` runs, this setting has the name of its topic. */
 export const COPYING = 'isthmus.copying';
 
-export const NOW = '(extract(epoch FROM clock_timestamp()) * 1000000)::bigint';
+export const NOW = '(date_part(\'epoch\', clock_timestamp()) * 1000000)::bigint';
 
 /** `channel` consists of letters, digits and underscores. */
 export function writeFunctionsIn(schema: string, channel: string): string {
@@ -39,38 +39,34 @@ function lockingIn(schema: string): string {
     RETURN false;
   END $$;
 
-  -- Returns the position of the last batch. An append changes no row, because many appends in one transaction would pile up its versions.
-  CREATE FUNCTION ${schema}.add_part(topic_name text, segment int, part jsonb, own_life uuid, data bytea)
-  RETURNS bigint LANGUAGE plpgsql AS $$
+  -- Returns the position of the last batch. It changes no row, because many appends in one transaction would pile up its versions.
+  CREATE FUNCTION ${schema}.add_runs(
+    topic_name text, segment int, copied_from text, own_life uuid, counts int[], sizes int[], data bytea, start int
+  ) RETURNS bigint LANGUAGE plpgsql AS $$
   DECLARE
-    log record;
-    runs jsonb := part -> 'runs';
-    copied_from text := part ->> 'origin';
-    start int := (part -> 'start')::int;
-    batches int;
-    bytes int;
+    log bigint;
+    run_last bigint;
+    batches bigint;
+    bytes bigint;
   BEGIN
-    SELECT id, last, own_batches, own_bytes INTO log FROM ${schema}.log_ends WHERE topic = topic_name AND segment_id = segment;
+    SELECT id, greatest(last, ${NOW} - 1), own_batches, own_bytes INTO log, run_last, batches, bytes
+      FROM ${schema}.log_ends WHERE topic = topic_name AND segment_id = segment;
     IF NOT FOUND THEN
       -- The positions of a segment come after those of its parents.
       INSERT INTO ${schema}.logs (topic, segment_id, starts_after)
         SELECT topic_name, segment, coalesce(max(last), 0) FROM ${schema}.log_ends WHERE topic = topic_name
-        RETURNING id, starts_after AS last, 0::bigint AS own_batches, 0::bigint AS own_bytes INTO log;
+        RETURNING id, greatest(starts_after, ${NOW} - 1), 0, 0 INTO log, run_last, batches, bytes;
     END IF;
-    log.last := greatest(log.last, ${NOW} - 1);
-    FOR i IN 0 .. jsonb_array_length(runs) - 1 LOOP
-      batches := (runs -> i -> 0)::int;
-      bytes := (runs -> i -> 1)::int;
-      log.last := log.last + batches;
-      IF copied_from IS NULL THEN
-        log.own_batches := log.own_batches + batches;
-        log.own_bytes := log.own_bytes + bytes;
-      END IF;
+    FOR i IN 1 .. cardinality(counts) LOOP
       INSERT INTO ${schema}.runs VALUES (
-        log.id, log.last, log.own_batches, log.own_bytes, batches, own_life, copied_from, substring(data FROM start + 1 FOR bytes));
-      start := start + bytes;
+        log,
+        run_last + counts[i],
+        batches + CASE WHEN copied_from IS NULL THEN counts[i] ELSE 0 END,
+        bytes + CASE WHEN copied_from IS NULL THEN sizes[i] ELSE 0 END,
+        counts[i], own_life, copied_from, substring(data FROM start + 1 FOR sizes[i]))
+      RETURNING last, own_batches, own_bytes, start + sizes[i] INTO run_last, batches, bytes, start;
     END LOOP;
-    RETURN log.last;
+    RETURN run_last;
   END $$;`;
 }
 
@@ -84,6 +80,7 @@ function changingIn(schema: string): string {
     list jsonb;
     item jsonb;
     stored text;
+    run_last bigint;
   BEGIN
     IF head.name IS NULL THEN RETURN false; END IF;
     IF expected <> 'null' AND expected <> jsonb_build_object(
@@ -127,7 +124,9 @@ function changingIn(schema: string): string {
 
     list := change -> 'parts';
     FOR i IN 0 .. jsonb_array_length(list) - 1 LOOP
-      PERFORM ${schema}.add_part(topic_name, (list -> i -> 'segmentId')::int, list -> i, NULL, data);
+      item := list -> i;
+      run_last := ${schema}.add_runs(topic_name, (item -> 'segmentId')::int, item ->> 'origin', NULL,
+        (item ->> 'counts')::int[], (item ->> 'sizes')::int[], data, (item -> 'start')::int);
     END LOOP;
     RETURN true;
   END $$;
@@ -152,57 +151,68 @@ function changingIn(schema: string): string {
 
 function appendingIn(schema: string, channel: string): string {
   return `
-  CREATE FUNCTION ${schema}.append_one(append jsonb, present uuid, data bytea, waits boolean, sender text)
-  RETURNS jsonb LANGUAGE plpgsql AS $$
+  -- Waits for the lock. Each expression costs a producer some microseconds, so it has few.
+  CREATE FUNCTION ${schema}.append_part(
+    topic_name text, divided_by text, segment int, counts int[], sizes int[], data bytea, start int, sender text
+  ) RETURNS json LANGUAGE plpgsql ${BY_INDEX} AS $$
   DECLARE
-    topic_name text := append ->> 'topic';
-    head ${schema}.topics;
-    needed text;
-    parts jsonb := append -> 'parts';
-    segment int;
-    ends jsonb := '[]';
+    present uuid := ${schema}.present_life();
+    head record;
   BEGIN
-    IF current_setting('${COPYING}', true) = topic_name THEN
-      RAISE 'onCopies has appended to the topic %, whose copies it stores: they would go back and forth for ever. '
-        'Give the trigger the condition WHEN (NOT ${schema}.is_copy())', to_json(topic_name);
-    END IF;
-    head := ${schema}.lock_topic(topic_name, waits);
-    IF head.name IS NULL THEN RETURN '{"type": "needsLock"}'; END IF;
-    needed := CASE WHEN head.sole_segment IS NULL THEN head.layout END;
-    IF needed IS DISTINCT FROM append ->> 'layout' THEN RETURN jsonb_build_object('type', 'otherLayout', 'layout', needed); END IF;
-
-    -- At REPEATABLE READ, this update also fails each transaction whose snapshot lacks this append.
-    IF head.changed IS DISTINCT FROM pg_current_xact_id() OR NOT head.is_live THEN
-      UPDATE ${schema}.topics SET is_live = true, changed = pg_current_xact_id() WHERE name = topic_name;
-      -- PostgreSQL commits all transactions with a notification in turn. So only one at a time has any, and the others are found by polls.
-      IF pg_try_advisory_xact_lock(hashtextextended('${channel}', 0)) THEN
-        PERFORM pg_notify('${channel}', sender || ' ' || topic_name);
+    -- At REPEATABLE READ, this update also fails each transaction whose snapshot lacks this append. PostgreSQL commits all transactions
+    -- with a notification in turn. So only one at a time has any, and the polls find the others.
+    UPDATE ${schema}.topics SET is_live = true, changed = pg_current_xact_id()
+      WHERE name = topic_name AND (changed IS DISTINCT FROM pg_current_xact_id() OR NOT is_live)
+      RETURNING generation, sole_segment, CASE WHEN sole_segment IS NULL THEN layout END AS needed,
+        CASE WHEN pg_try_advisory_xact_lock(hashtextextended('${channel}', 0))
+          THEN pg_notify('${channel}', sender || ' ' || topic_name)::text END AS notified
+      INTO head;
+    IF NOT FOUND THEN
+      -- This transaction has written to the topic before, or the topic is new.
+      SELECT generation, sole_segment, CASE WHEN sole_segment IS NULL THEN layout END AS needed, NULL::text AS notified INTO head
+        FROM ${schema}.topics WHERE name = topic_name AND changed = pg_current_xact_id();
+      IF NOT FOUND THEN
+        PERFORM ${schema}.lock_topic(topic_name, true);
+        RETURN ${schema}.append_part(topic_name, divided_by, segment, counts, sizes, data, start, sender);
+      END IF;
+      IF current_setting('${COPYING}', true) = topic_name THEN
+        RAISE 'onCopies has appended to the topic %, whose copies it stores: they would go back and forth for ever. '
+          'Give the trigger the condition WHEN (NOT ${schema}.is_copy())', to_json(topic_name);
       END IF;
     END IF;
-    FOR i IN 0 .. jsonb_array_length(parts) - 1 LOOP
-      segment := coalesce((parts -> i ->> 'segmentId')::int, head.sole_segment);
-      ends := ends || jsonb_build_array(jsonb_build_array(segment, ${schema}.add_part(topic_name, segment, parts -> i, present, data)));
-    END LOOP;
-    RETURN jsonb_build_object('type', 'stored', 'generation', head.generation, 'life', present, 'ends', ends);
+    RETURN CASE WHEN head.needed IS DISTINCT FROM divided_by THEN json_build_object('type', 'otherLayout', 'layout', head.needed)
+      ELSE json_build_object('type', 'stored', 'generation', head.generation, 'life', present,
+        'segmentId', coalesce(segment, head.sole_segment),
+        'last', ${schema}.add_runs(topic_name, coalesce(segment, head.sole_segment), NULL, present, counts, sizes, data, start))
+    END;
   END $$;
 
+  -- Returns a result for each part. The parts of one append have the same kind of result, because the first takes the lock.
   CREATE FUNCTION ${schema}.append_all(appends jsonb, data bytea, waits boolean, sender text)
   RETURNS json LANGUAGE plpgsql ${BY_INDEX} AS $$
   DECLARE
-    present uuid := ${schema}.present_life();
-    results jsonb[] := '{}';
+    append jsonb;
+    part jsonb;
+    has_lock boolean;
+    results json[] := '{}';
   BEGIN
     FOR i IN 0 .. jsonb_array_length(appends) - 1 LOOP
-      results := array_append(results, ${schema}.append_one(appends -> i, present, data, waits, sender));
+      append := appends -> i;
+      has_lock := (${schema}.lock_topic(append ->> 'topic', waits)).name IS NOT NULL;
+      FOR j IN 0 .. jsonb_array_length(append -> 'parts') - 1 LOOP
+        part := append -> 'parts' -> j;
+        results := array_append(results, CASE WHEN has_lock THEN ${schema}.append_part(
+          append ->> 'topic', append ->> 'layout', (part ->> 'segmentId')::int, (part ->> 'counts')::int[], (part ->> 'sizes')::int[],
+          data, (part -> 'start')::int, sender) ELSE '{"type": "needsLock"}' END);
+      END LOOP;
     END LOOP;
     RETURN to_json(results);
   END $$;
 
   -- For triggers, and for producers in other languages.
-  CREATE FUNCTION ${schema}.append(topic text, batch bytea) RETURNS void LANGUAGE plpgsql ${BY_INDEX} AS $$
+  CREATE FUNCTION ${schema}.append(topic text, batch bytea) RETURNS void LANGUAGE plpgsql AS $$
   DECLARE
     frame bytea;
-    part jsonb;
   BEGIN
     IF coalesce(octet_length(topic), 0) NOT BETWEEN 1 AND ${MAX_NAME_BYTES} THEN
       RAISE invalid_parameter_value USING MESSAGE = format('the topic is %L: must be a name of 1..${MAX_NAME_BYTES} bytes', left(topic, 100));
@@ -213,10 +223,7 @@ function appendingIn(schema: string, channel: string): string {
     END IF;
     -- The header has the stamp for any bucket, and no text.
     frame := int4send(octet_length(batch)) || decode('0000ffff0000', 'hex') || batch;
-    part := jsonb_build_object('start', 0, 'runs', jsonb_build_array(jsonb_build_array(1, octet_length(frame))));
-    IF ${schema}.append_one(
-      jsonb_build_object('topic', topic, 'parts', jsonb_build_array(part)), ${schema}.present_life(), frame, true, ''
-    ) ->> 'type' <> 'stored' THEN
+    IF ${schema}.append_part(topic, NULL, NULL, '{1}', ARRAY[octet_length(frame)], frame, 0, '') ->> 'type' <> 'stored' THEN
       RAISE 'the topic % has several segments or buckets: append to it with a store that has a codec', to_json(topic);
     END IF;
   END $$;

@@ -96,8 +96,10 @@ export class Appends<Message extends MessageHashes> {
         const stamps = shares.flatMap((share) => share.stamps);
         return pack({ segmentId, origin: null }, batches, stamps);
       });
+      // The codec has found no message in these batches.
+      if (parts.length === 0) return resolveAll(divided, new Map());
       const result = await run({ topic, layout, parts });
-      if (result?.type === 'stored') return resolveAll(topic, divided, segmentIds, result);
+      if (result?.type === 'stored') return resolveAll(divided, writesOf(topic, divided, segmentIds, result));
       if (result?.type !== 'otherLayout') throw new Error('the append has not got the lock of its topic');
       this.#learn(topic, result.layout);
       await this.#store(topic, divided, run);
@@ -138,12 +140,12 @@ function takeGroup(waiting: Call[]): Call[] {
 }
 
 /** The batches of a part have consecutive positions, in the order of the calls. */
-function resolveAll(
+function writesOf(
   name: string,
   calls: readonly DividedCall[],
   segmentIds: readonly (number | null)[],
   { generation, life, ends }: Stored,
-): void {
+): Map<DividedCall, Write[]> {
   const topic = { name, generation };
   const writes = new Map(calls.map((call): [DividedCall, Write[]] => [call, []]));
   for (const [i, [segmentId, end]] of ends.entries()) {
@@ -155,5 +157,9 @@ function resolveAll(
       last -= share.batches.length;
     }
   }
-  for (const [{ result }, ofCall] of writes) result.resolve(ofCall);
+  return writes;
+}
+
+function resolveAll(calls: readonly DividedCall[], writes: ReadonlyMap<DividedCall, Write[]>): void {
+  for (const call of calls) call.result.resolve(writes.get(call) ?? []);
 }

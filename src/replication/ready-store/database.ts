@@ -58,6 +58,8 @@ export interface Run {
 export interface RunsPage {
   readonly runs: readonly Run[];
   readonly deletedUpTo: number | null;
+  /** Null unless the log is known to end with these runs. */
+  readonly headAtEnd: TopicHead | null;
 }
 
 export interface EndQuery {
@@ -112,6 +114,7 @@ export interface Append {
   readonly topic: string;
   /** The layout by which the batches are divided, or null if the one part is for the sole segment. */
   readonly layout: string | null;
+  /** At least one. */
   readonly parts: readonly Part[];
 }
 

@@ -39,7 +39,8 @@ export function readsOf(calls: Calls, layouts: Layouts, topic: string): Required
         maxBytes: checkInteger('maxBytes', Math.min(Math.floor(limit.maxBytes), MAX_READ_BYTES)),
         ignoresCopyData: limit.ignoresCopyData === true,
       };
-      return unpack(await calls.runs(query), query);
+      const page = await calls.runs(query);
+      return unpack(page, query, page.headAtEnd === null ? undefined : layouts.factsOf(page.headAtEnd));
     },
     async lastPosition(segmentId) {
       const { last } = await endOf(segmentId, null);

@@ -4,7 +4,7 @@
  * passes over one that it reads.
  */
 import { ANY_BUCKET } from '../../modules/fit-checks/internal.js';
-import type { SegmentBacklog, SegmentRead, Stamp, StoredBatch } from '../index.js';
+import type { SegmentBacklog, SegmentRead, Stamp, StoredBatch, TopicFacts } from '../index.js';
 import type { Part, RunsBacklog, RunsPage, RunsQuery } from './database.js';
 import { positionOf, timeOf } from './positions.js';
 
@@ -53,7 +53,7 @@ export function batchesOf(frames: Uint8Array): Uint8Array[] {
 }
 
 /** Returns the batches that the query asks for. The first one may exceed `maxBytes`. */
-export function unpack(page: RunsPage, query: RunsQuery): SegmentRead<Uint8Array> {
+export function unpack(page: RunsPage, query: RunsQuery, factsAtEnd?: TopicFacts): SegmentRead<Uint8Array> {
   const deletedUpTo = page.deletedUpTo === null ? undefined : positionOf(page.deletedUpTo);
   const batches: StoredBatch<Uint8Array>[] = [];
   let bytes = 0;
@@ -72,7 +72,7 @@ export function unpack(page: RunsPage, query: RunsQuery): SegmentRead<Uint8Array
       batches.push({ position: positionOf(number), data, isCopy, life: life ?? undefined, stamp });
     }
   }
-  return { batches, deletedUpTo };
+  return { batches, deletedUpTo, factsAtEnd };
 }
 
 /** Leaves out the batches of the first run that are not after the position. */

@@ -96,12 +96,12 @@ async function readForConsumer(
 ): Promise<SegmentRead<Uint8Array>> {
   checkObject('options', options);
   const { after, segmentId, maxBatches = CONSUMER_READ.maxBatches } = options;
-  const [page, facts] = await Promise.all([
+  const [{ batches, deletedUpTo }, facts] = await Promise.all([
     reads.read(segmentId ?? 0, after, { ...CONSUMER_READ, maxBatches }),
     segmentId === undefined ? reads.facts() : undefined,
   ]);
   const segmentIds = [...(facts?.layout?.segments.keys() ?? [])];
-  if (segmentIds.every((id) => id === 0)) return page;
+  if (segmentIds.every((id) => id === 0)) return { batches, deletedUpTo };
   const found = `the topic ${show(topic)} has the segments ${show(segmentIds)}`;
   throw new IsthmusError(
     'invalidOperation',

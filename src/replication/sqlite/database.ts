@@ -113,7 +113,7 @@ function statementsIn(read: InTransaction, write: InTransaction): Statements {
     heads: (queries) =>
       read((connection, life) => queries.map(({ topic }) => ({ head: headOf(connection, topic, life), records: null }))),
     records: (keys) => read((connection) => keys.map((key) => recordOf(connection, key))),
-    runs: (queries) => read((connection) => pagesOf(connection, queries)),
+    runs: (queries) => read((connection, life) => pagesOf(connection, queries, life)),
     ends: (queries) => read((connection) => queries.map((query) => endOf(connection, query))),
     write: (changes) => write((connection, life) => changes.map((change) => writeChange(connection, change, life))),
     append: (appends) => write((connection, life) => appends.map((append) => appendParts(connection, append, life))),

@@ -65,11 +65,11 @@ export function logOf(connection: Connection, topic: string, segmentId: number):
   return connection.get<Log>(`${LOGS} WHERE topic = ? AND segment_id = ?`, topic, segmentId);
 }
 
-export function pagesOf(connection: Connection, queries: readonly RunsQuery[]): RunsPage[] {
+export function pagesOf(connection: Connection, queries: readonly RunsQuery[], life: string): RunsPage[] {
   const pages: RunsPage[] = [];
   let bytes = 0;
   for (const query of queries) {
-    const page = pageOf(connection, query);
+    const page = pageOf(connection, query, life);
     pages.push(page);
     for (const { frames } of page.runs) bytes += frames.length;
     if (bytes >= READ_BYTES) break;
@@ -77,11 +77,12 @@ export function pagesOf(connection: Connection, queries: readonly RunsQuery[]): 
   return pages;
 }
 
-function pageOf(connection: Connection, query: RunsQuery): RunsPage {
+function pageOf(connection: Connection, query: RunsQuery, life: string): RunsPage {
   const { topic, segmentId, after, maxBatches, maxBytes, ignoresCopyData } = query;
   const log = logOf(connection, topic, segmentId);
   const text = `SELECT last, count, origin, life, iif(origin IS NULL OR NOT ?, frames, x'') AS frames
     FROM runs WHERE log_id = ? AND last > ? ORDER BY last`;
+  const deletedUpTo = log?.deleted_up_to ?? null;
   const runs: Run[] = [];
   let batches = 0;
   let bytes = 0;
@@ -89,9 +90,9 @@ function pageOf(connection: Connection, query: RunsQuery): RunsPage {
     runs.push(run);
     batches += Math.min(run.count, run.last - after);
     if (run.last - run.count >= after) bytes += Math.max(0, run.frames.length - run.count * HEADER_BYTES);
-    if (batches >= maxBatches || bytes >= maxBytes) break;
+    if (batches >= maxBatches || bytes >= maxBytes) return { runs, deletedUpTo, headAtEnd: null };
   }
-  return { runs, deletedUpTo: log?.deleted_up_to ?? null };
+  return { runs, deletedUpTo, headAtEnd: headOf(connection, topic, life) };
 }
 
 interface FirstOwnRun {

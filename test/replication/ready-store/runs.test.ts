@@ -76,8 +76,9 @@ it('a read returns the batches after its position, up to its limits, and always 
       const loaded = runs.map((run) =>
         run.origin !== null && limit.ignoresCopyData ? { ...run, frames: new Uint8Array() } : run,
       );
-      const page = { runs: loaded, deletedUpTo: null };
-      const read = unpack(page, { topic: 'orders', segmentId: 0, after, ...limit });
+      const page = { runs: loaded, deletedUpTo: null, headAtEnd: null };
+      const facts = { exists: true, generation: 0 };
+      const read = unpack(page, { topic: 'orders', segmentId: 0, after, ...limit }, facts);
 
       const later = batches
         .filter(({ number }) => number > after)
@@ -94,6 +95,7 @@ it('a read returns the batches after its position, up to its limits, and always 
           stamp,
         }));
       expect(read.batches.map((batch) => ({ ...batch, data: hex(batch.data) }))).toEqual(expected);
+      expect(read.factsAtEnd).toBe(expected.length === later.length ? facts : undefined);
     }),
   );
 });

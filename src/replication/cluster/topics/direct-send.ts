@@ -26,7 +26,7 @@ import { assert } from '../assert.js';
 import { SECOND_MS } from '../intervals.js';
 import type { LinkDestination } from '../link/index.js';
 import { readFacts } from '../records.js';
-import type { TopicReads } from '../store.js';
+import type { TopicFacts, TopicReads } from '../store.js';
 import type { Urgency } from '../store-access.js';
 import type { Creation, Refusal } from '../wire/index.js';
 import type { Lag, Span } from './lag.js';
@@ -156,7 +156,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     }
   }
 
-  /** The batches count only after a later read of the facts, which ends this turn in another generation or life. */
+  /** The batches count only with facts that are no older than the last read, which end this turn in another generation or life. */
   async #look(reads: TopicReads<Data>): Promise<Round<Data> | undefined> {
     const { pair } = this;
     const { context } = pair.sender;
@@ -170,14 +170,16 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     const startMs = context.clock.elapsedMs;
     const span = pair.lag?.closeForReads();
     const sightings = new Map<SegmentRecord, Sighting<Data>>();
+    let facts: TopicFacts | undefined;
     for (const record of records) {
       const segment = { reads, segmentId: record.segment.segmentId };
       const sighting = await scan(segment, readUpTo(record), DIRECT_BYTES - this.heldBytes, context);
       if (this.#isOver || !sighting.hasEnded || isSuspect(record, sighting) || !this.#hold(sighting.own))
         return undefined;
       sightings.set(record, sighting);
+      facts = sighting.facts;
     }
-    await this.#takeFacts(reads);
+    this.#takeFacts(facts ?? (await readFacts(reads)));
     return pair.topic.hasLayoutOf(all)
       ? { startMs, span, sightings, hasProgress: (stored?.size ?? all.length) === all.length }
       : undefined;
@@ -185,14 +187,12 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
 
   /** A read may fail because its topic is deleted. The facts then end this turn, so nothing is reported. */
   async #explain(reads: TopicReads<Data>, cause: unknown): Promise<never> {
-    await this.#takeFacts(reads);
+    this.#takeFacts(await readFacts(reads));
     throw cause;
   }
 
-  async #takeFacts(reads: TopicReads<Data>): Promise<void> {
-    const { pair } = this;
-    const facts = await readFacts(reads);
-    if (!this.#isOver) pair.topic.takeFacts(facts);
+  #takeFacts(facts: TopicFacts): void {
+    if (!this.#isOver) this.pair.topic.takeFacts(facts);
   }
 
   /** Gives the pair its first records, if the peer agrees with them. The peer creates the topic if it lacks it. */

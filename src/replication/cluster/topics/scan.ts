@@ -13,8 +13,8 @@ import {
   somewhereBefore,
   TRIAL,
 } from '../../send-queue/internal.js';
-import { ONE_BATCH, readSegment } from '../records.js';
-import type { ReadLimit, TopicReads } from '../store.js';
+import { checkedFacts, ONE_BATCH, readSegment } from '../records.js';
+import type { ReadLimit, TopicFacts, TopicReads } from '../store.js';
 
 /** A scan holds a slot of the store, so a long row of copies takes several scans. */
 const MAX_READS = 32;
@@ -31,6 +31,11 @@ export interface ScanTools<Data, Message> {
 export interface ScannedSegment<Data> {
   readonly reads: Pick<TopicReads<Data>, 'read' | 'lastPosition'>;
   readonly segmentId: number;
+}
+
+export interface Scan<Data> extends Sighting<Data> {
+  /** The facts at the moment of the last read, if the store has given them. */
+  readonly facts?: TopicFacts | undefined;
 }
 
 /** Returns undefined if a copy follows the position. It costs one read, and does not notice a restore. */
@@ -54,10 +59,11 @@ export async function scan<Data, Message>(
   anchor: SourcePosition | undefined,
   ownBytes: number,
   { format, readHabit, clock }: ScanTools<Data, Message>,
-): Promise<Sighting<Data>> {
+): Promise<Scan<Data>> {
   async function read(after: SourcePosition | undefined, limit: ReadLimit) {
     const result = await readSegment(reads, segmentId, after, { ...limit, ignoresCopyData: true });
-    return checkedResult(result, after, { format, hasLives: true });
+    const { batches, retention } = checkedResult(result, after, { format, hasLives: true });
+    return { batches, retention, factsAtEnd: result.factsAtEnd ? checkedFacts(result.factsAtEnd) : undefined };
   }
 
   const size = new ReadSize(readHabit, anchor === undefined ? 1 : 2);
@@ -66,6 +72,7 @@ export async function scan<Data, Message>(
   let deletedUpTo: SourcePosition | undefined;
   let isPresent = anchor === undefined;
   let hasEnded = false;
+  let facts: TopicFacts | undefined;
   let end: SourcePosition | undefined;
   let after = anchor && somewhereBefore(anchor);
   let guessBytes = COPY_BYTES;
@@ -73,7 +80,7 @@ export async function scan<Data, Message>(
   for (let count = 0; count < MAX_READS && !hasEnded && roomBytes >= 0; count++) {
     if (count === READS_WITHOUT_END) end = (await reads.lastPosition?.(segmentId)) ?? undefined;
     const { limit } = size.limitFor(DIRECT_BYTES, guessBytes);
-    const { batches, retention } = await read(after, limit);
+    const { batches, retention, factsAtEnd } = await read(after, limit);
     const [first] = batches;
     if (first !== undefined && readHabit.startsTrial(batches, clock.nowMs)) {
       readHabit.takeTrial(first.position, (await read(after, TRIAL)).batches);
@@ -82,7 +89,9 @@ export async function scan<Data, Message>(
     size.takeResult(limit, sizes);
     guessBytes = sizes.largest + COPY_BYTES;
     deletedUpTo = retention?.deletedUpTo;
-    hasEnded = first === undefined || (end !== undefined && hasReached(batches.at(-1)?.position, end));
+    facts = factsAtEnd;
+    const isPastEnd = end !== undefined && hasReached(batches.at(-1)?.position, end);
+    hasEnded = first === undefined || facts !== undefined || isPastEnd;
     for (const batch of batches) {
       after = batch.position;
       if (anchor !== undefined && !isAfter(after, anchor)) isPresent ||= isSameEntry(after, anchor);
@@ -94,7 +103,7 @@ export async function scan<Data, Message>(
       }
     }
   }
-  if (isPresent) return { own, copies, deletedUpTo, hasEnded, anchor: 'present' };
+  if (isPresent) return { own, copies, deletedUpTo, hasEnded, anchor: 'present', facts };
   const [oldest] = (await read(undefined, ONE_BATCH)).batches;
   const isDeleted = oldest === undefined || isAfter(oldest.position, anchor);
   return { own, copies, deletedUpTo, hasEnded, anchor: isDeleted ? 'deleted' : 'missing' };
