@@ -23,6 +23,8 @@ export default defineConfig({
   format: ['esm'],
   platform: 'node',
   target: 'node26',
+  // `node:sqlite` exists only with its prefix.
+  removeNodeProtocol: false,
   // Entry points share their code in chunks, so that `instanceof IsthmusError` holds across them.
   splitting: true,
   clean: true,

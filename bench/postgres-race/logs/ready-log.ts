@@ -6,7 +6,7 @@ import type { Log } from './log.js';
 /** The store on SQLite has the same functions, and is never given a `client`. */
 export function readyLog(store: PostgresStore): Log {
   return {
-    append: (topic, messages, client) => store.append(topic, messages, { client }),
+    append: (topic, messages, client) => store.append(topic, messages, client && { client }),
     async *read(topic) {
       let after: SourcePosition | undefined;
       do {

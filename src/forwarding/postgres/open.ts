@@ -1,9 +1,9 @@
 /** A `TopicDestination` whose fixed partitions are PostgreSQL databases. */
 import { checkInteger } from '../../modules/errors.js';
 import { systemClock } from '../../platform/index.js';
+import type { PostgresPool } from '../../platform/ports/index.js';
 import { literalQuoter, loadDriver } from '../../platform/postgres/index.js';
 import type { SpanOffer, TopicDestination } from '../core/index.js';
-import type { PostgresPool } from '../../platform/ports/index.js';
 import { Database } from './database.js';
 import { DestinationStatements } from './destination-statements.js';
 import { checkedPools, checkedSettings, type PostgresDestinationOptions } from './options.js';

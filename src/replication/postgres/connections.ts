@@ -71,6 +71,21 @@ export class Connections implements Session {
 
   readonly copy: Session['copy'] = (text, onRow) => this.use(({ copy }) => copy(text, onRow));
 
+  /** Gives each statement a transaction at READ COMMITTED, which takes two more round trips. */
+  readonly inTransactions: Session = {
+    query: (text, values) => this.transaction(({ query }) => query(text, values)),
+    copy: (text, onRow) => this.transaction(({ copy }) => copy(text, onRow)),
+  };
+
+  transaction<Result>(work: (borrowed: Borrowed) => Promise<Result>): Promise<Result> {
+    return this.use(async (borrowed) => {
+      await borrowed.query(`BEGIN; ${this.settings}`);
+      const result = await work(borrowed);
+      await borrowed.query('COMMIT');
+      return result;
+    });
+  }
+
   /** Runs statements without values as one transaction, in one round trip. */
   script(text: string): Promise<Row[]> {
     return this.query(`${this.settings}; ${text}`);

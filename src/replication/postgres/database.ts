@@ -1,20 +1,21 @@
 /** A schema of PostgreSQL as the database of a ready store. */
 import type { StoreChanges } from '../index.js';
-import type { Database, Locked, OldLog, Statements } from '../ready-store/index.js';
+import { type Database, GaveWay, type Locked, type OldLog, type Statements } from '../ready-store/index.js';
 import { type Connections, resultOf, stateOf } from './connections.js';
 import type { CopiesHook } from './copies-hook.js';
-import { Locks } from './locks.js';
+import { GIVE_WAY_MS, Locks } from './locks.js';
+import type { Defaults } from './schema.js';
 import { type Place, statementsOn } from './statements.js';
 import { NOW } from './write-functions.js';
 
-/** A shared statement passes over locked topics, and waits so long for any other lock. A deadlock is found only after a second. */
-const SHARED_WAIT_MS = 250;
 /** These classes of SQLSTATE prove a rollback, and one topic can be their cause: data, constraint, conflict, limit, lock, and RAISE. */
 const OF_ONE_TOPIC = /^(22|23|40|54|55|P0)/;
+const LOCK_NOT_AVAILABLE = '55P03';
 const SNAPSHOT = /^\d+:\d+:[\d,]*$/;
 
 export interface Parts {
   readonly connections: Connections;
+  readonly defaults: Defaults;
   readonly place: Place;
   readonly copiesHook: CopiesHook | undefined;
 }
@@ -55,10 +56,12 @@ export function databaseOf(parts: Parts): Omit<Database, 'listen' | 'close'> {
 }
 
 /** If one topic makes a shared write fail, each of its topics goes on alone, with its lock. */
-function sharedStatements({ connections, place, copiesHook }: Parts): Statements {
+function sharedStatements({ connections, defaults, place, copiesHook }: Parts): Statements {
   const { timeoutMs } = connections;
-  const limits = { readMs: timeoutMs, writeMs: Math.min(SHARED_WAIT_MS, timeoutMs) };
-  const statements = statementsOn(connections, place, limits);
+  const limits = { readMs: timeoutMs, writeMs: Math.min(GIVE_WAY_MS, timeoutMs) };
+  // At SERIALIZABLE, the statements of the store would make transactions of the application fail.
+  const session = defaults.isReadCommitted ? connections : connections.inTransactions;
+  const statements = statementsOn(session, place, limits);
   const isOfOneTopic = (error: unknown): boolean => OF_ONE_TOPIC.test(stateOf(error) ?? '');
 
   const write: Statements['write'] = async (changes) => {
@@ -67,13 +70,11 @@ function sharedStatements({ connections, place, copiesHook }: Parts): Statements
       if (copiesHook === undefined || changes.every(({ parts }) => parts.length === 0)) {
         return await statements.write(changes);
       }
-      return await connections.use(async (borrowed) => {
-        await borrowed.query(`BEGIN; ${connections.settings}`);
+      return await connections.transaction(async (borrowed) => {
         const areStored = await statementsOn(borrowed, place, limits).write(changes);
         isInHook = true;
         await copiesHook(borrowed, changes, areStored);
         isInHook = false;
-        await borrowed.query('COMMIT');
         return areStored;
       });
     } catch (error) {
@@ -97,7 +98,7 @@ async function lockedOn({ place, copiesHook }: Parts, locks: Locks, topic: strin
     if (state !== 'open') throw new Error('the transaction has ended');
     return work().catch((error: unknown) => {
       if (state === 'open') state = 'failed';
-      throw error;
+      throw stateOf(error) === LOCK_NOT_AVAILABLE ? new GaveWay(error) : error;
     });
   }
   const query: typeof borrowed.query = (text, values) => whileOpen(() => borrowed.query(text, values));

@@ -3,9 +3,10 @@
  *
  * @packageDocumentation
  */
+
+export type { PostgresPool } from '../../platform/ports/index.js';
 export type { BatchCodec, ReadOptions, ReadyStore, ReadyStoreOptions, RetentionOptions } from '../ready-store/index.js';
 export { openPostgresStore } from './open.js';
-export type { PostgresPool } from '../../platform/ports/index.js';
 export type {
   PostgresAppendOptions,
   PostgresClient,

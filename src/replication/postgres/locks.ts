@@ -8,6 +8,12 @@ import type { Place } from './statements.js';
 const FIRST_WAIT_MS = 100;
 const LATER_WAIT_MS = 1_000;
 
+/**
+ * A transaction that has the lock of a topic waits only so long for another lock. PostgreSQL looks for a deadlock after a second, and could
+ * abort the transaction of the application.
+ */
+export const GIVE_WAY_MS = 250;
+
 export class Locks {
   readonly #first = new ConcurrencyLimit(2);
   readonly #later = new ConcurrencyLimit(1);
@@ -39,7 +45,7 @@ export class Locks {
     try {
       const rows = await borrowed.query(`BEGIN; ${connections.settings};
         SET LOCAL lock_timeout = ${Math.min(waitMs, Math.floor(connections.timeoutMs / 2))};
-        SELECT to_json(${schema}.await_topic(${literal(topic)})) AS result, set_config('lock_timeout', '0', true)`);
+        SELECT to_json(${schema}.await_topic(${literal(topic)})) AS result, set_config('lock_timeout', '${GIVE_WAY_MS}', true)`);
       if (resultOf<boolean>(rows)) return borrowed;
       await borrowed.query('ROLLBACK');
     } catch (error) {

@@ -2,11 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type pg from 'pg';
-import { checkFunction, checkFunctions, checkObject, isRecord, refuseArgument } from '../../modules/errors.js';
+import { checkFunction, checkObject, isRecord, refuseArgument } from '../../modules/errors.js';
 import type { PostgresPool } from '../../platform/ports/index.js';
 import { type ClientPool, checkSchema, literalQuoter, loadDriver } from '../../platform/postgres/index.js';
 import type { MessageHashes } from '../index.js';
-import { checkStoreOptions, checkText, type Database, storeOn } from '../ready-store/index.js';
+import { checkFields, checkStoreOptions, checkText, type Database, storeOn } from '../ready-store/index.js';
 import { Connections, queryOn } from './connections.js';
 import { copiesHookOf, type OnCopies } from './copies-hook.js';
 import { databaseOf, type Parts } from './database.js';
@@ -14,7 +14,7 @@ import { listen } from './listener.js';
 import { channelOf, prepareSchema } from './schema.js';
 import { takeShare } from './share.js';
 import { appendWaiting } from './statements.js';
-import type { PostgresClient, PostgresStore, PostgresStoreOptions } from './types.js';
+import type { PostgresAppendOptions, PostgresClient, PostgresStore, PostgresStoreOptions } from './types.js';
 
 /**
  * Opens the store in a schema of the database to which the pool leads, and creates it if necessary. The pool stays yours. Any number of
@@ -39,7 +39,7 @@ export async function openPostgresStore<Message extends MessageHashes = MessageH
     // The value can have a password.
     refuseArgument('the type of the pool', typeof pool, 'a Pool of the package pg, and not a Client or a URL');
   }
-  const timeoutMs = checkStoreOptions(options);
+  const timeoutMs = checkStoreOptions(options, ['schema', 'node', 'onCopies']);
   const { schema = 'isthmus', node = `${hostname()}:${process.pid}`, onCopies } = options;
   checkSchema(schema);
   checkText('options.node', node);
@@ -47,12 +47,12 @@ export async function openPostgresStore<Message extends MessageHashes = MessageH
 
   const driver = await loadDriver();
   const connections = new Connections(driver, pool, timeoutMs);
-  await prepareSchema(connections, schema);
+  const defaults = await prepareSchema(connections, schema);
   const hasOnCopies = onCopies !== undefined;
   const place = { schema: `"${schema}"`, sender: randomUUID(), hasOnCopies, literal: literalQuoter(driver) };
   if (hasOnCopies) await connections.script(`UPDATE ${place.schema}.ready_store SET needs_on_copies = true`);
   const copiesHook = onCopies && copiesHookOf(connections, onCopies as OnCopies);
-  const parts: Parts = { connections, place, copiesHook };
+  const parts: Parts = { connections, defaults, place, copiesHook };
 
   /** The functions that end the listeners and the leases of this store. */
   const ends = new Set<() => Promise<void>>();
@@ -71,18 +71,26 @@ export async function openPostgresStore<Message extends MessageHashes = MessageH
   return {
     ...store,
     async append(topic, batches, appendOptions = {}) {
-      checkObject('options', appendOptions);
-      const { client } = appendOptions;
-      // The batches would commit without the transaction that the caller means.
-      if ('query' in appendOptions) refuseArgument('the third argument', 'a client', 'the options, such as { client }');
+      const client = clientIn(appendOptions);
       if (client === undefined) return store.append(topic, batches);
-      checkFunctions('options.client', client, 'query');
-      if ('totalCount' in client) refuseArgument('options.client', 'a pool', 'the client that has your transaction');
-      return appendWith(topic, batches, (append) => appendWaiting(queryOn(client as pg.ClientBase), place, append));
+      return appendWith(topic, batches, (append) => appendWaiting(queryOn(client), place, append));
     },
     share() {
       const lease = takeShare(parts, node);
       return { ...lease, leave: untilClose(lease.leave) };
     },
   };
+}
+
+/** After each of these mistakes, the batches would commit without the transaction that the caller means. */
+function clientIn(options: PostgresAppendOptions): pg.ClientBase | undefined {
+  checkObject('options', options);
+  if ('query' in options) refuseArgument('the third argument', 'a client', 'the options, such as { client }');
+  checkFields(options, ['client']);
+  if (!('client' in options)) return undefined;
+  const { client } = options;
+  const rule = 'the client of `pg` that has your transaction';
+  if (typeof client?.query !== 'function') refuseArgument('the type of options.client', typeof client, rule);
+  if ('totalCount' in client) refuseArgument('options.client', 'a pool', rule);
+  return client as pg.ClientBase;
 }

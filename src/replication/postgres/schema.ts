@@ -16,6 +16,7 @@ const DUPLICATE = /^(42P07|42723|42710)$/;
 interface Found {
   readonly major: number;
   readonly encoding: string;
+  readonly isolation: string;
   readonly isStandby: boolean;
   readonly role: string;
   /** Null if the schema is missing. */
@@ -24,29 +25,55 @@ interface Found {
   readonly tables: Readonly<Record<string, boolean>> | null;
 }
 
+/** What the sessions of the pool do unless a transaction says otherwise. */
+export interface Defaults {
+  readonly isReadCommitted: boolean;
+}
+
 export function channelOf(schema: string): string {
   return `isthmus_${createHash('sha256').update(schema).digest('hex').slice(0, 32)}`;
 }
 
 /** `name` consists of letters, digits and underscores. */
-export async function prepareSchema(connections: Connections, name: string): Promise<void> {
-  await connections.use(async ({ client, query }) => {
+export function prepareSchema(connections: Connections, name: string): Promise<Defaults> {
+  return connections.use(async ({ client, query }) => {
     if ('native' in client) refuse('the pool is of pg.native, which cannot read a binary COPY: must be a pg.Pool');
     let found = await look(query, connections.settings, name);
     checkServer(found);
     if (found.tables?.ready_store === undefined) {
-      // The lock lets several processes start at once.
-      await query(
-        `BEGIN; ${connections.settings}; SELECT pg_advisory_xact_lock(hashtextextended('${channelOf(name)}', 1))`,
-      );
+      await query(beginAlone(connections.settings, name));
       found = await look(query, '', name);
       if (found.tables?.ready_store === undefined) await create(query, name, found);
       await query('COMMIT');
       found = await look(query, connections.settings, name);
     }
     await checkTables(query, connections.settings, name, found);
+    await followRename(query, connections.settings, name);
     // Otherwise a transaction of the application could store the life, and all topics would wait for its commit.
     await query(`${connections.settings}; SELECT "${name}".present_life()`);
+    return { isReadCommitted: found.isolation === 'read committed' };
+  });
+}
+
+/** The lock lets several processes start at once. */
+function beginAlone(settings: string, name: string): string {
+  return `BEGIN; ${settings}; SELECT pg_advisory_xact_lock(hashtextextended('${channelOf(name)}', 1))`;
+}
+
+function functionsOf(name: string): string {
+  return `${readFunctionsIn(`"${name}"`)}${writeFunctionsIn(`"${name}"`, channelOf(name))}`;
+}
+
+/** The functions of a renamed schema would work on the tables of the former name, which another store can have. */
+async function followRename(query: Query, settings: string, name: string): Promise<void> {
+  const schema = `"${name}"`;
+  const [row] = await query(`${settings}; SELECT schema_name FROM ${schema}.ready_store`);
+  if (row?.schema_name === schema) return;
+  const functions = functionsOf(name).replaceAll('CREATE FUNCTION', 'CREATE OR REPLACE FUNCTION');
+  const update = `UPDATE ${schema}.ready_store SET schema_name = '${schema}'`;
+  await query(`${beginAlone(settings, name)}; ${functions} ${update}; COMMIT`).catch((cause: unknown) => {
+    if (stateOf(cause) !== SQLSTATE.noPrivilege) throw cause;
+    refuse(`the schema ${schema} had the name ${row?.schema_name} before: open the store once as its owner`, cause);
   });
 }
 
@@ -55,6 +82,7 @@ async function look(query: Query, settings: string, name: string): Promise<Found
   const rows = await query(`${settings}; SELECT json_build_object(
       'major', current_setting('server_version_num')::int / 10000,
       'encoding', current_setting('server_encoding'),
+      'isolation', current_setting('default_transaction_isolation'),
       'isStandby', pg_is_in_recovery(),
       'role', quote_ident(current_user),
       'mayUse', (SELECT has_schema_privilege(oid, 'USAGE') FROM pg_namespace WHERE nspname = '${name}'),
@@ -72,7 +100,7 @@ function checkServer({ major, encoding, isStandby }: Found): void {
 
 async function create(query: Query, name: string, { mayUse, role }: Found): Promise<void> {
   const schema = `"${name}"`;
-  const objects = `${tablesIn(schema)}${readFunctionsIn(schema)}${writeFunctionsIn(schema, channelOf(name))}`;
+  const objects = `${tablesIn(schema)}${functionsOf(name)}`;
   await query(mayUse === null ? `CREATE SCHEMA ${schema}; ${objects}` : objects).catch((cause: unknown) => {
     const state = stateOf(cause) ?? '';
     if (DUPLICATE.test(state)) refuseForeign(name, cause);

@@ -1,5 +1,5 @@
 /** Calls the functions of the schema. */
-import type { Append, AppendResult, LogEnd, Part, RunsBacklog, Statements, HeadResult } from '../ready-store/index.js';
+import type { Append, AppendResult, HeadResult, LogEnd, Part, RunsBacklog, Statements } from '../ready-store/index.js';
 import { DURABLE, type Query, resultOf, type Session, type Value } from './connections.js';
 import { readPages } from './pages.js';
 
@@ -20,7 +20,13 @@ export interface LockLimits {
   readonly writeMs: number;
 }
 
-type HeadColumns = [exists: boolean, generation: number, layout: string | null, life: string, records: HeadResult['records']];
+type HeadColumns = [
+  exists: boolean,
+  generation: number,
+  layout: string | null,
+  life: string,
+  records: HeadResult['records'],
+];
 
 type PartResult =
   | Exclude<AppendResult, { type: 'stored' }>

@@ -6,8 +6,14 @@ export const TABLES = ['ready_store', 'topics', 'topic_records', 'logs', 'runs',
 
 export function tablesIn(schema: string): string {
   return `
-  CREATE TABLE ${schema}.ready_store (version int PRIMARY KEY, state text, needs_on_copies boolean NOT NULL DEFAULT false);
-  INSERT INTO ${schema}.ready_store VALUES (${VERSION});
+  CREATE TABLE ${schema}.ready_store (
+    version int PRIMARY KEY,
+    -- The functions have this name of the schema in their bodies.
+    schema_name text NOT NULL,
+    state text,
+    needs_on_copies boolean NOT NULL DEFAULT false
+  );
+  INSERT INTO ${schema}.ready_store VALUES (${VERSION}, '${schema}');
 
   -- The row of a name is also its lock. No index has "changed", so an update stays within its page.
   CREATE TABLE ${schema}.topics (

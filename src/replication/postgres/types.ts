@@ -29,7 +29,7 @@ export interface PostgresStoreOptions<Message extends MessageHashes, Client = Po
 /** The options of `append`. */
 export interface PostgresAppendOptions {
   /** A connection with your open transaction. The batches commit or roll back with it, and their topic is locked until then. */
-  readonly client?: PostgresClient | undefined;
+  readonly client?: PostgresClient;
 }
 
 /** The topics of one cluster in PostgreSQL. */

@@ -5,7 +5,7 @@ import { BY_INDEX } from './read-functions.js';
 /** While `onCopies` runs, this setting has the name of its topic. */
 export const COPYING = 'isthmus.copying';
 
-export const NOW = '(date_part(\'epoch\', clock_timestamp()) * 1000000)::bigint';
+export const NOW = "(date_part('epoch', clock_timestamp()) * 1000000)::bigint";
 
 /** `channel` consists of letters, digits and underscores. */
 export function writeFunctionsIn(schema: string, channel: string): string {

@@ -102,7 +102,8 @@ export class Attempt {
     const { isOfOneMoment, expectedHead, expectedRecords } = this.#draft;
     if (this.lock.taken !== undefined || isOfOneMoment) return;
     const areSame = await Promise.all([
-      expectedHead === undefined || shared.heads({ topic, withRecords: false }).then(({ head }) => isSameHead(head, expectedHead)),
+      expectedHead === undefined ||
+        shared.heads({ topic, withRecords: false }).then(({ head }) => isSameHead(head, expectedHead)),
       ...Array.from(expectedRecords, async ([key, text]) => (await shared.records({ topic, key })) === text),
     ]);
     if (areSame.includes(false)) this.#refuse();

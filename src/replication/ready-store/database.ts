@@ -2,6 +2,7 @@
  * What the logic of the ready stores needs from a database. A segment has one log, which consists of runs. A run is one row with
  * batches at consecutive positions. Here a position is one number: see positions.ts.
  */
+import { messageOf } from '../../modules/errors.js';
 import type { StoreChanges, TopicId } from '../index.js';
 
 /** The row of a name. */
@@ -149,6 +150,13 @@ export interface Locked extends Statements {
   commit(): Promise<void>;
   /** Call it once at the end. It rolls back unless `commit` has succeeded. */
   release(): void;
+}
+
+/** A `Locked` throws it if it has given up the wait for a further lock. Its transaction is rolled back, and may run again. */
+export class GaveWay extends Error {
+  constructor(cause: unknown) {
+    super(`another transaction has a lock that this one needs: ${messageOf(cause)}`, { cause });
+  }
 }
 
 export interface OldLog {

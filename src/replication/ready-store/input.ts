@@ -53,9 +53,19 @@ export function refuseSize(name: string, bytes: number, most: number): never {
   throw new IsthmusError('tooLarge', `${name} has ${bytes} bytes: must have at most ${most}`);
 }
 
-/** Returns the timeout. */
-export function checkStoreOptions<Message extends MessageHashes>(options: ReadyStoreOptions<Message>): number {
+/** A misspelled option would take its default, and could so delete unread batches, or commit beside a transaction. */
+export function checkFields(options: object, known: readonly string[]): void {
   checkObject('options', options);
+  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  if (unknown !== undefined) refuseArgument('the name of an option', unknown, `one of ${known.join(', ')}`);
+}
+
+/** Returns the timeout. `more` has the names of the options that only this store has. */
+export function checkStoreOptions<Message extends MessageHashes>(
+  options: ReadyStoreOptions<Message>,
+  more: readonly string[] = [],
+): number {
+  checkFields(options, ['codec', 'timeoutMs', ...more]);
   if (options.codec !== undefined) checkFunctions('options.codec', options.codec, 'decode', 'encode');
   const { timeoutMs = TIMEOUT_MS.byDefault } = options;
   return checkInteger('options.timeoutMs', timeoutMs, TIMEOUT_MS.least, TIMEOUT_MS.most);

@@ -1,8 +1,8 @@
 /** Deletes old batches in small transactions. A run goes only when all its batches may go. */
-import { checkFunction, checkFunctions, checkInteger, checkObject, refuseArgument } from '../../modules/errors.js';
+import { checkFunction, checkFunctions, checkInteger, refuseArgument } from '../../modules/errors.js';
 import type { ClusterStore, TopicId } from '../index.js';
 import type { Database, Trim } from './database.js';
-import { checkTopic } from './input.js';
+import { checkFields, checkTopic } from './input.js';
 import { AFTER_ALL, BEFORE_ALL, numberOf, PER_MS } from './positions.js';
 import type { RetentionOptions } from './types.js';
 
@@ -73,7 +73,7 @@ async function pruneEmptySegments(
 }
 
 function checkOptions(options: RetentionOptions): void {
-  checkObject('options', options);
+  checkFields(options, ['replication', 'keepMs', 'consumedUpTo', 'topic']);
   const { replication, keepMs, consumedUpTo, topic } = options;
   if (replication !== 'none') {
     if (typeof replication !== 'object') {

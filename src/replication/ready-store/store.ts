@@ -1,9 +1,9 @@
 /** Connects the logic of a ready store to its database. */
-import { checkFunction, checkObject, IsthmusError, show } from '../../modules/errors.js';
+import { checkFunction, IsthmusError, show } from '../../modules/errors.js';
 import type { ClusterFormat, MessageHashes, SegmentRead, TopicReads, Write } from '../index.js';
 import { Appends, type RunAppend } from './appends.js';
 import type { Database } from './database.js';
-import { checkText } from './input.js';
+import { checkFields, checkText } from './input.js';
 import { joinedCalls, TOPICS_AT_ONCE } from './joined.js';
 import { Layouts } from './layouts.js';
 import { OpenCalls } from './open-calls.js';
@@ -94,7 +94,7 @@ async function readForConsumer(
   reads: TopicReads<Uint8Array>,
   options: ReadOptions,
 ): Promise<SegmentRead<Uint8Array>> {
-  checkObject('options', options);
+  checkFields(options, ['after', 'segmentId', 'maxBatches']);
   const { after, segmentId, maxBatches = CONSUMER_READ.maxBatches } = options;
   const [{ batches, deletedUpTo }, facts] = await Promise.all([
     reads.read(segmentId ?? 0, after, { ...CONSUMER_READ, maxBatches }),

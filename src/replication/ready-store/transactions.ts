@@ -2,10 +2,13 @@
 import { checkFunction } from '../../modules/errors.js';
 import type { TopicWork } from '../index.js';
 import { Attempt, type TopicLock } from './attempt.js';
-import type { Database, Locked } from './database.js';
+import { type Database, GaveWay, type Locked } from './database.js';
 import { checkTopic } from './input.js';
 import type { Calls } from './joined.js';
 import type { Layouts } from './layouts.js';
+
+/** These take about as long as the default timeout. */
+const MAX_TRIES = 20;
 
 export class Transactions {
   /** The topics whose last transaction has failed under the lock. They share no statement, because they would make it fail. */
@@ -22,6 +25,16 @@ export class Transactions {
   async run<Result>(topic: string, work: TopicWork<Uint8Array, Result>): Promise<Result> {
     checkTopic(topic);
     checkFunction('the work', work);
+    for (let tries = 1; ; tries++) {
+      try {
+        return await this.#try(topic, work);
+      } catch (error) {
+        if (!(error instanceof GaveWay) || tries === MAX_TRIES) throw error;
+      }
+    }
+  }
+
+  async #try<Result>(topic: string, work: TopicWork<Uint8Array, Result>): Promise<Result> {
     const lock = new LockOnDemand(this.database, topic);
     try {
       if (this.#failing.has(topic)) await lock.take();

@@ -111,7 +111,9 @@ export function databaseOf({ reader, writer, users }: OpenFile, timeoutMs: numbe
 function statementsIn(read: InTransaction, write: InTransaction): Statements {
   return {
     heads: (queries) =>
-      read((connection, life) => queries.map(({ topic }) => ({ head: headOf(connection, topic, life), records: null }))),
+      read((connection, life) =>
+        queries.map(({ topic }) => ({ head: headOf(connection, topic, life), records: null })),
+      ),
     records: (keys) => read((connection) => keys.map((key) => recordOf(connection, key))),
     runs: (queries) => read((connection, life) => pagesOf(connection, queries, life)),
     ends: (queries) => read((connection) => queries.map((query) => endOf(connection, query))),

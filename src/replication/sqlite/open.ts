@@ -8,8 +8,10 @@ import { Connection } from './connection.js';
 import { databaseOf, type OpenFile } from './database.js';
 import { joinUsers, takeNewLife } from './life.js';
 import { createSchema, hasSchema } from './schema.js';
+import { checkLogFits } from './stale-log.js';
 
 const OWNER_ONLY = 0o600;
+const GROUP_AND_OTHERS = 0o077;
 /** A run fills at most half of such a page. */
 const PAGE_BYTES = 16_384;
 
@@ -44,6 +46,7 @@ export async function openSqliteStore<Message extends MessageHashes = MessageHas
 async function openFile(given: string, timeoutMs: number): Promise<OpenFile> {
   createIfMissing(given);
   const file = realpathSync(given);
+  await whenFree(timeoutMs, () => checkLogFits(file));
   const opened: { close(): void }[] = [];
   try {
     const writer = new Connection(file);
@@ -79,5 +82,6 @@ function createIfMissing(file: string): void {
 /** A restored file can have a wider mode. SQLite gives its new side files the mode of the main file. */
 function keepPrivate(file: string): void {
   const stats = statSync(file, { throwIfNoEntry: false });
-  if (stats !== undefined && stats.uid === process.getuid?.()) chmodSync(file, stats.mode & OWNER_ONLY);
+  const isShared = stats !== undefined && (stats.mode & GROUP_AND_OTHERS) !== 0;
+  if (isShared && stats.uid === process.getuid?.()) chmodSync(file, stats.mode & OWNER_ONLY);
 }

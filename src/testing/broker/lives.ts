@@ -4,6 +4,7 @@ import type { TopicReads } from '../../replication/index.js';
 import { readFacts } from '../../replication/internal.js';
 import { BrokenInvariant } from '../histories/broken-invariant.js';
 import type { BrokerCluster } from './cluster.js';
+import { checkEnds } from './ends.js';
 import { type Hook, KEYS } from './history.js';
 import type { BrokerStores } from './setup.js';
 import { localBatchesOf, withStores } from './store-reads.js';
@@ -130,6 +131,7 @@ async function checkShared({ topic, first, second }: BrokerStores, when: string)
 async function look(stores: BrokerStores): Promise<Look> {
   const topic = stores.first.topic(stores.topic);
   const facts = await readFacts(topic);
+  await checkEnds(topic, facts);
   return { life: facts.life, batches: await localBatchesOf(topic, facts) };
 }
 

@@ -1,5 +1,5 @@
 /** Packing batches into runs, and reading them from any position. */
-import * as fc from 'fast-check';
+import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { comparePositions } from '../../../src/replication/index.js';
 import type { Run } from '../../../src/replication/ready-store/database.js';

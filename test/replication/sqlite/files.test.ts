@@ -1,11 +1,24 @@
 /** The file of the ready store on SQLite: its life, its mode, its locks, and files that are no store. */
-import { chmodSync, mkdirSync, readdirSync, readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { stripTypeScriptTypes } from 'node:module';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { deleteTopic } from 'isthmus/replication';
 import { openSqliteStore } from 'isthmus/replication/sqlite';
 import { expect, it } from 'vitest';
+import { blocksOf } from '../../project/manual.js';
 import { modesIn, useUsualUmask } from '../../support/file-modes.js';
 import { numbered, readAll, textsIn } from '../ready-store/batches.js';
 import { lifeOf, writeTo } from '../ready-store/cluster.js';
@@ -138,4 +151,35 @@ it('the rows of a deleted topic leave the file', async () => {
   await store.close();
   using database = new DatabaseSync(file);
   expect(database.prepare('SELECT 1 FROM runs UNION ALL SELECT 1 FROM logs').all()).toEqual([]);
+});
+
+it('a misspelled option is refused', async () => {
+  const store = await storeIn(newFile());
+  const misspelled = { replication: 'none', keepMs: 0, consumedUpto: () => undefined } as const;
+  await expect(store.deleteOldBatches(misspelled)).rejects.toThrow('the name of an option is "consumedUpto"');
+  await expect(store.read('orders', { afer: 1 } as never)).rejects.toThrow('must be one of after,');
+  await expect(openSqliteStore(newFile(), { timeout: 1 } as never)).rejects.toThrow('"timeout"');
+});
+
+it("the manual's backup is private, is refused beside the log of a crashed process, and opens after the advised step", async () => {
+  useUsualUmask();
+  const [file, saved, restored] = [newFile(), newFile(), newFile()];
+  const store = await storeIn(file);
+  await writeTo(store, 'orders', ...numbered('old', 5_000));
+  const listing = blocksOf('docs/library/ready-stores.md', 'ts').find(({ text }) => text.includes('VACUUM INTO'));
+  const { backUp } = await import(
+    `data:text/javascript,${encodeURIComponent(stripTypeScriptTypes(listing?.text ?? ''))}`
+  );
+  backUp(file, saved);
+  if (process.platform !== 'win32') expect(modesIn(dirname(saved))).toEqual({ 'store.db': '600' });
+
+  await writeTo(store, 'orders', ...numbered('new', 5_000));
+  execute(file, 'PRAGMA wal_checkpoint(TRUNCATE)');
+  await writeTo(store, 'orders', 'last');
+  copyFileSync(`${file}-wal`, `${restored}-wal`);
+  copyFileSync(saved, restored);
+  for (let i = 0; i < 2; i++) await expect(openSqliteStore(restored)).rejects.toThrow(`delete ${restored}-wal and`);
+
+  for (const suffix of ['-wal', '-shm']) rmSync(`${restored}${suffix}`, { force: true });
+  expect(await textsIn(await storeIn(restored), 'orders')).toEqual(numbered('old', 5_000));
 });

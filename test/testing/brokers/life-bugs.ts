@@ -43,6 +43,15 @@ export const DELETES_UP_TO_ITS_END: Edit = [
 ];
 
 export const LIFE_BUGS: readonly Bug[] = [
+  [
+    'gives the facts of the end of a segment with each read',
+    /^factsAtEnd: `read` returns it with .* although a batch follows/,
+    [
+      CLUSTER_STORE,
+      '(topic) => read(topic, segmentId, after, limit));',
+      'async (topic) => ({ ...(await read(topic, segmentId, after, limit)), factsAtEnd: await factsOf(topic) }));',
+    ],
+  ],
   ['keeps its life through a failover', /^lives: the store still has the life .* after a failover/, atRestore('')],
   [
     'takes a new life only at its start, although its store fails over',

@@ -2,8 +2,8 @@
 import type { BatchFormat, Layout, RebatchBudget } from '../../send-queue/index.js';
 import type { ReadHabit } from '../../send-queue/internal.js';
 import type { ClusterClock } from '../clock.js';
-import type { ClusterSettings } from '../settings.js';
 import type { NodeShare } from '../node-share.js';
+import type { ClusterSettings } from '../settings.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import type { StoreAccess } from '../store-access.js';
 import type { Described } from '../wire/index.js';

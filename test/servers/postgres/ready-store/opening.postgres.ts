@@ -142,3 +142,14 @@ it('a pool as the client of an append, and a client in place of the options, are
   }
   expect(await store.listTopics()).toEqual([]);
 });
+
+it('a store in a renamed schema leaves a new store under the former name alone', async () => {
+  const url = await storeWith('ALTER SCHEMA isthmus RENAME TO staging');
+  const live = await storeAt(url);
+  await writeTo(live, 'orders', 'live');
+  const staging = await storeAt(url, { schema: 'staging' });
+  await writeTo(staging, 'orders', 'test');
+  expect(await textsIn(staging, 'orders')).toEqual(['first', 'test']);
+  expect(await staging.deleteOldBatches({ replication: 'none', keepMs: 0 })).toBe(2);
+  expect(await textsIn(live, 'orders')).toEqual(['live']);
+});

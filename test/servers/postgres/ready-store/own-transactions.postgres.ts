@@ -15,7 +15,7 @@ import {
   textsIn,
 } from '../../../replication/ready-store/batches.js';
 import { lifeOf, startPair, writeTo } from '../../../replication/ready-store/cluster.js';
-import { clientAt, FAST, newName, storeAt } from './stage.js';
+import { clientAt, databaseOf, FAST, newName, storeAt } from './stage.js';
 
 const server = await startPostgres(FAST);
 afterAll(server.stop);
@@ -225,4 +225,55 @@ it('a process without onCopies refuses copies once another process has had it, u
   await query(url, message.split(', run ')[1] ?? '');
   await storeCopy();
   expect(await readAll(forgetful, 'orders')).toHaveLength(2);
+});
+
+it.each([
+  [
+    'another name for the client',
+    (client: unknown) => ({ transaction: client }),
+    'the name of an option is "transaction"',
+  ],
+  ['a client that is undefined', () => ({ client: undefined }), 'the type of options.client is "undefined"'],
+])('an append with %s is refused, and does not commit by itself', async (_, optionsWith, message) => {
+  const { store, client } = await application();
+  await expect(store.append('orders', batchesOf('a'), optionsWith(client) as never)).rejects.toThrow(message);
+  expect(await store.listTopics()).toEqual([]);
+});
+
+it('the store works at READ COMMITTED in a database whose default is SERIALIZABLE', async () => {
+  const url = await server.createDatabase(newName());
+  await query(url, `ALTER DATABASE ${databaseOf(url)} SET default_transaction_isolation = serializable`);
+  const store = await storeAt(url);
+  await query(
+    url,
+    `CREATE TABLE public.levels (level text);
+    CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$
+      BEGIN INSERT INTO public.levels VALUES (current_setting('transaction_isolation')); RETURN NULL; END $$;
+    CREATE TRIGGER note AFTER INSERT ON isthmus.runs EXECUTE FUNCTION note()`,
+  );
+  await writeTo(store, 'orders', 'own');
+  await store.transaction('orders', (topic) => topic.append(0, batchesOf('copy'), 'east'));
+  expect(await textsIn(store, 'orders')).toEqual(['own', 'copy']);
+  expect(await query(url, 'TABLE levels')).toEqual([{ level: 'read committed' }, { level: 'read committed' }]);
+});
+
+it('onCopies gives way to an application that has its row and then appends to its topic', async () => {
+  let tries = 0;
+  const { url, store, client, append } = await application({
+    onCopies(connection) {
+      tries++;
+      return connection.query('UPDATE customers SET orders = orders + 1');
+    },
+  });
+  await query(url, 'CREATE TABLE customers AS SELECT 0 AS orders');
+  await writeTo(store, 'orders', 'first');
+  await client.query('BEGIN; SELECT FROM customers FOR UPDATE');
+  const copying = store.transaction('orders', (topic) => topic.append(0, batchesOf('copy'), 'east'));
+  // From its second try on, the copy has the lock of the topic.
+  await expect.poll(() => tries).toBeGreaterThan(2);
+  await append('orders', 'own');
+  await client.query('COMMIT');
+  await copying;
+  expect(await textsIn(store, 'orders')).toEqual(['first', 'own', 'copy']);
+  expect(await query(url, 'TABLE customers')).toEqual([{ orders: 1 }]);
 });
