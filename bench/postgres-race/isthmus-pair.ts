@@ -26,7 +26,7 @@ export async function isthmusPair(stage: Stage, nodeFlags: readonly string[]): P
         startedAtMs = nowMs();
         await Promise.all([westNode.call('start', 'west', toEast), eastNode.call('start', 'east', toWest)]);
       },
-      hasBacklog: async (messages) => (await westNode.call('storedCopies')) >= messages,
+      hasBacklog: (messages) => westNode.call('untilStored', messages).then(() => true),
       startedAtMs: async () => startedAtMs,
       async stop() {
         await Promise.all([eastNode.call('close'), westNode.call('close')]);

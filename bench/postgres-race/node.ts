@@ -7,6 +7,7 @@ import { openPostgresStore } from 'isthmus/replication/postgres';
 import { openSqliteStore } from 'isthmus/replication/sqlite';
 import pg from 'pg';
 import { LOOPBACK, listen } from '../race/loopback.js';
+import { until } from '../race/until.js';
 
 export type Place = { readonly url: string } | { readonly file: string };
 
@@ -20,7 +21,8 @@ export interface NodeCommands {
   open(place: Place): Promise<void>;
   /** Without a link, the replication has no peer. */
   start(cluster: string, link?: Link): Promise<void>;
-  storedCopies(): Promise<number>;
+  /** Resolves when this cluster has stored so many copies. */
+  untilStored(copies: number): Promise<void>;
   /** Stops the replication, and closes the store. */
   close(): Promise<void>;
 }
@@ -57,7 +59,8 @@ const commands: NodeCommands = {
     if (link) server.on('request', httpHandler(replication.receive, { tokens: { [link.peer]: TOKEN } }));
     running = { replication, stop };
   },
-  storedCopies: async () => running?.replication.status().senders[0]?.storedCopies ?? 0,
+  untilStored: (copies) =>
+    until('the cluster has the copies', () => (running?.replication.status().senders[0]?.storedCopies ?? 0) >= copies),
   async close() {
     running?.stop.abort();
     await running?.replication.done;

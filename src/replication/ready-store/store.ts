@@ -96,10 +96,11 @@ async function readForConsumer(
 ): Promise<SegmentRead<Uint8Array>> {
   checkFields(options, ['after', 'segmentId', 'maxBatches']);
   const { after, segmentId, maxBatches = CONSUMER_READ.maxBatches } = options;
-  const [{ batches, deletedUpTo }, facts] = await Promise.all([
-    reads.read(segmentId ?? 0, after, { ...CONSUMER_READ, maxBatches }),
-    segmentId === undefined ? reads.facts() : undefined,
-  ]);
+  const { batches, deletedUpTo, factsAtEnd } = await reads.read(segmentId ?? 0, after, {
+    ...CONSUMER_READ,
+    maxBatches,
+  });
+  const facts = segmentId === undefined ? (factsAtEnd ?? (await reads.facts())) : undefined;
   const segmentIds = [...(facts?.layout?.segments.keys() ?? [])];
   if (segmentIds.every((id) => id === 0)) return { batches, deletedUpTo };
   const found = `the topic ${show(topic)} has the segments ${show(segmentIds)}`;

@@ -13,11 +13,11 @@ function changed(change: (body: Buffer) => void): Buffer {
 }
 
 describe('the body of a request', () => {
-  it('each request is parsed as it was sent, with its batches as views of the body', () => {
+  it('each request is parsed as it was sent, with its batches as views of the body', async () => {
     const text = fc.string({ unit: 'binary' });
     const name = fc.oneof(text, fc.constant('\ud800'));
     const request = fc.record({ from: name, header: text, batches: fc.array(fc.uint8Array()) });
-    fc.assert(
+    await fc.assert(
       fc.property(request, fc.option(name, { nil: undefined }), (request, forwardTo) => {
         const body = formatBody({ request, forwardTo });
         const parsed = parseBody(body);

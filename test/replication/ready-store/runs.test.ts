@@ -1,5 +1,5 @@
 /** Packing batches into runs, and reading them from any position. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { comparePositions } from '../../../src/replication/index.js';
 import type { Run } from '../../../src/replication/ready-store/database.js';
@@ -49,8 +49,8 @@ function logOf(appends: Appends) {
 const bytesOf = (batches: readonly { readonly data: Uint8Array }[]) =>
   batches.reduce((sum, { data }) => sum + data.length, 0);
 
-it('each run has whole batches, and only a run of one batch exceeds a page', () => {
-  fc.assert(
+it('each run has whole batches, and only a run of one batch exceeds a page', async () => {
+  await fc.assert(
     fc.property(anyAppends, (appends) => {
       const { rows, batches } = logOf(appends);
       expect(rows.flatMap(({ frames }) => batchesOf(frames)).map(hex)).toEqual(batches.map(({ data }) => hex(data)));
@@ -62,13 +62,13 @@ it('each run has whole batches, and only a run of one batch exceeds a page', () 
   );
 });
 
-it('a read returns the batches after its position, up to its limits, and always the first', () => {
+it('a read returns the batches after its position, up to its limits, and always the first', async () => {
   const anyLimit = fc.record({
     maxBatches: fc.integer({ min: 1, max: 20 }),
     maxBytes: fc.nat(20_000),
     ignoresCopyData: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(anyAppends, fc.nat(), anyLimit, (appends, choice, limit) => {
       const { rows, batches } = logOf(appends);
       const after = batches[choice % (batches.length + 1)]?.number ?? -1;
@@ -100,8 +100,8 @@ it('a read returns the batches after its position, up to its limits, and always 
   );
 });
 
-it('a backlog counts the local batches after its position, also within a run', () => {
-  fc.assert(
+it('a backlog counts the local batches after its position, also within a run', async () => {
+  await fc.assert(
     fc.property(anyAppends, fc.nat(), (appends, choice) => {
       const { rows, batches } = logOf(appends);
       const after = batches[choice % (batches.length + 1)]?.number ?? -1;
@@ -127,9 +127,9 @@ it('a frame with a text, as a later version writes it, gives the same batch', ()
   expect(batchesOf(Uint8Array.of(...header, 0xaa, 0xbb, 7, ...header, 0xcc, 0xdd, 8)).map(hex)).toEqual(['07', '08']);
 });
 
-it('a stored number is above the number of any position exactly if its own position comes later', () => {
+it('a stored number is above the number of any position exactly if its own position comes later', async () => {
   const anyId = fc.oneof(fc.bigInt(0n, 3n), fc.bigInt(995n, 1_005n), fc.bigInt(0n, 2n ** 63n - 1n));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(4_000), fc.record({ ledgerId: anyId, entryId: anyId }), (number, position) => {
       expect(number > numberOf(position)).toBe(comparePositions(positionOf(number), position) > 0);
       expect(numberOf(positionOf(number))).toBe(number);
