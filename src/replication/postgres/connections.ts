@@ -27,7 +27,7 @@ export interface Borrowed extends Session {
   release(isClean: boolean): void;
 }
 
-export class Connections implements Session {
+export class PoolConnections implements Session {
   /** The start of a transaction. It is durable and sees the last commits, whatever the defaults of the server are. */
   readonly settings: string;
 

@@ -1,7 +1,7 @@
 /** Gives the stored copies to `onCopies`, within their transaction. */
 import type pg from 'pg';
 import { batchesOf, type TopicChange } from '../ready-store/index.js';
-import type { Borrowed, Connections } from './connections.js';
+import type { Borrowed, PoolConnections } from './connections.js';
 import type { StoredCopies } from './types.js';
 import { COPYING } from './write-functions.js';
 
@@ -13,7 +13,7 @@ export type CopiesHook = (
   areStored: readonly boolean[],
 ) => Promise<void>;
 
-export function copiesHookOf(connections: Connections, onCopies: OnCopies): CopiesHook {
+export function copiesHookOf(connections: PoolConnections, onCopies: OnCopies): CopiesHook {
   return async ({ client, query }, changes, areStored) => {
     const nameTopic = (topic: string) => query(`SELECT set_config('${COPYING}', $1, true)`, [topic]);
     const withCopies = changes.filter(({ parts }, i) => areStored[i] === true && parts.length > 0);

@@ -1,7 +1,7 @@
 /** A schema of PostgreSQL as the database of a ready store. */
 import type { StoreChanges } from '../index.js';
 import { type Database, GaveWay, type Locked, type OldLog, type Statements } from '../ready-store/index.js';
-import { type Connections, resultOf, stateOf } from './connections.js';
+import { type PoolConnections, resultOf, stateOf } from './connections.js';
 import type { CopiesHook } from './copies-hook.js';
 import { GIVE_WAY_MS, Locks } from './locks.js';
 import type { Defaults } from './schema.js';
@@ -14,7 +14,7 @@ const LOCK_NOT_AVAILABLE = '55P03';
 const SNAPSHOT = /^\d+:\d+:[\d,]*$/;
 
 export interface Parts {
-  readonly connections: Connections;
+  readonly connections: PoolConnections;
   readonly defaults: Defaults;
   readonly place: Place;
   readonly copiesHook: CopiesHook | undefined;

@@ -1,7 +1,7 @@
 /** Takes the lock of one topic. However many topics are locked, and for however long, the waits take at most three connections. */
 import { show } from '../../modules/errors.js';
 import { ConcurrencyLimit, systemClock, withTimeLimit } from '../../platform/index.js';
-import { type Borrowed, type Connections, resultOf } from './connections.js';
+import { type Borrowed, type PoolConnections, resultOf } from './connections.js';
 import type { Place } from './statements.js';
 
 /** Most locks are free within this time, so a first try does not stand behind the topics of a long transaction. */
@@ -19,7 +19,7 @@ export class Locks {
   readonly #later = new ConcurrencyLimit(1);
 
   constructor(
-    private readonly connections: Connections,
+    private readonly connections: PoolConnections,
     private readonly place: Place,
   ) {}
 

@@ -7,7 +7,7 @@ import type { PostgresPool } from '../../platform/ports/index.js';
 import { type ClientPool, checkSchema, literalQuoter, loadDriver } from '../../platform/postgres/index.js';
 import type { MessageHashes } from '../index.js';
 import { checkFields, checkStoreOptions, checkText, type Database, storeOn } from '../ready-store/index.js';
-import { Connections, queryOn } from './connections.js';
+import { PoolConnections, queryOn } from './connections.js';
 import { copiesHookOf, type OnCopies } from './copies-hook.js';
 import { databaseOf, type Parts } from './database.js';
 import { listen } from './listener.js';
@@ -46,7 +46,7 @@ export async function openPostgresStore<Message extends MessageHashes = MessageH
   if (onCopies !== undefined) checkFunction('options.onCopies', onCopies);
 
   const driver = await loadDriver();
-  const connections = new Connections(driver, pool, timeoutMs);
+  const connections = new PoolConnections(driver, pool, timeoutMs);
   const defaults = await prepareSchema(connections, schema);
   const hasOnCopies = onCopies !== undefined;
   const place = { schema: `"${schema}"`, sender: randomUUID(), hasOnCopies, literal: literalQuoter(driver) };

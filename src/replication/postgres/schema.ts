@@ -1,7 +1,7 @@
 /** Creates the schema of a store, or checks the schema that exists. A refusal changes nothing. */
 import { createHash } from 'node:crypto';
 import { checkVersion, IsthmusError, messageOf, show } from '../../modules/errors.js';
-import { type Connections, type Query, resultOf, stateOf } from './connections.js';
+import { type PoolConnections, type Query, resultOf, stateOf } from './connections.js';
 import { readFunctionsIn } from './read-functions.js';
 import { TABLES, tablesIn, VERSION } from './tables.js';
 import { writeFunctionsIn } from './write-functions.js';
@@ -35,7 +35,7 @@ export function channelOf(schema: string): string {
 }
 
 /** `name` consists of letters, digits and underscores. */
-export function prepareSchema(connections: Connections, name: string): Promise<Defaults> {
+export function prepareSchema(connections: PoolConnections, name: string): Promise<Defaults> {
   return connections.use(async ({ client, query }) => {
     if ('native' in client) refuse('the pool is of pg.native, which cannot read a binary COPY: must be a pg.Pool');
     let found = await look(query, connections.settings, name);

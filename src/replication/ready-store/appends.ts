@@ -5,7 +5,7 @@ import type { Append, AppendResult, Database } from './database.js';
 import { type Division, divide, undivided } from './division.js';
 import { checkBatches, checkTopic, MAX_APPEND_BYTES, refuseSize } from './input.js';
 import type { Calls } from './joined.js';
-import type { Layouts } from './layouts.js';
+import type { ParsedLayouts } from './layouts.js';
 import { positionOf } from './positions.js';
 import { pack } from './runs.js';
 import type { BatchCodec } from './types.js';
@@ -37,7 +37,7 @@ export class Appends<Message extends MessageHashes> {
   constructor(
     private readonly database: Database,
     private readonly calls: Calls,
-    private readonly layouts: Layouts,
+    private readonly layouts: ParsedLayouts,
     private readonly codec: BatchCodec<Message> | undefined,
     private readonly onCommitted: (topic: string) => void,
   ) {}

@@ -5,10 +5,10 @@
 import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import { formatLayout, type Layout, type TopicReads, type TopicWrites } from '../index.js';
 import type { Locked, TopicHead, TopicRow } from './database.js';
-import { Draft } from './draft.js';
+import { TopicDraft } from './draft.js';
 import { checkBatches, checkSegmentId, checkText, MAX_INT32 } from './input.js';
 import { type Calls, joinedCalls } from './joined.js';
-import { type Layouts, soleSegmentOf } from './layouts.js';
+import { type ParsedLayouts, soleSegmentOf } from './layouts.js';
 import { readsOf } from './reads.js';
 import { pack } from './runs.js';
 
@@ -19,20 +19,20 @@ export interface TopicLock {
   take(): Promise<Locked>;
 }
 
-export class Attempt {
+export class WorkAttempt {
   deletesLogs = false;
   #hasConflict = false;
   #hasSent = false;
-  #draft: Draft;
+  #draft: TopicDraft;
   #lastFlush: Promise<unknown> = Promise.resolve();
 
   constructor(
     private readonly topic: string,
     private readonly shared: Calls,
-    private readonly layouts: Layouts,
+    private readonly layouts: ParsedLayouts,
     private readonly lock: TopicLock,
   ) {
-    this.#draft = new Draft(topic);
+    this.#draft = new TopicDraft(topic);
   }
 
   /** True if another transaction has changed a value that this run has read, and the database has no write of this run. */
@@ -149,7 +149,7 @@ export class Attempt {
   /** Takes the lock, and sends the writes so far. After a failure, each later call fails too. */
   #flush(): Promise<Locked> {
     const draft = this.#draft;
-    this.#draft = new Draft(this.topic);
+    this.#draft = new TopicDraft(this.topic);
     this.deletesLogs ||= draft.deletesLogs;
     const flush = Promise.all([this.lock.take(), this.#lastFlush]).then(async ([locked]) => {
       if (draft.reads === 0 && !draft.hasWrites) return locked;

@@ -1,7 +1,7 @@
 /** What one run of a transaction has read, and what it has written but not yet sent to the database. */
 import type { Part, TopicChange, TopicHead } from './database.js';
 
-export class Draft {
+export class TopicDraft {
   expectedHead: TopicHead | undefined;
   readonly expectedRecords = new Map<string, string | null>();
   /** All records at the moment of `expectedHead`, if they have come with it. */

@@ -5,7 +5,7 @@ import type { TopicHead } from './database.js';
 /** The parsed layouts are forgotten when their texts have so many characters. */
 const MAX_CHARACTERS = 16 * 2 ** 20;
 
-export class Layouts {
+export class ParsedLayouts {
   /** The key of a topic without a stored layout is its generation. */
   readonly #known = new Map<string | number, Layout>();
   #characters = 0;

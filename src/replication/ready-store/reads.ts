@@ -3,14 +3,14 @@ import { checkInteger, checkObject } from '../../modules/errors.js';
 import type { TopicReads } from '../index.js';
 import { checkSegmentId, checkText, checkTopic, MAX_INT32 } from './input.js';
 import type { Calls } from './joined.js';
-import type { Layouts } from './layouts.js';
+import type { ParsedLayouts } from './layouts.js';
 import { numberOf, positionOf } from './positions.js';
 import { backlogAfter, unpack } from './runs.js';
 
 /** A read returns no more, whatever its limit is. */
 const MAX_READ_BYTES = 32 * 2 ** 20;
 
-export function readsOf(calls: Calls, layouts: Layouts, topic: string): Required<TopicReads<Uint8Array>> {
+export function readsOf(calls: Calls, layouts: ParsedLayouts, topic: string): Required<TopicReads<Uint8Array>> {
   function endOf(segmentId: number, after: number | null) {
     checkTopic(topic);
     checkSegmentId(segmentId);

@@ -5,11 +5,11 @@ import { Appends, type RunAppend } from './appends.js';
 import type { Database } from './database.js';
 import { checkFields, checkText } from './input.js';
 import { joinedCalls, TOPICS_AT_ONCE } from './joined.js';
-import { Layouts } from './layouts.js';
+import { ParsedLayouts } from './layouts.js';
 import { OpenCalls } from './open-calls.js';
 import { readsOf } from './reads.js';
 import { deleteOldBatches, sweep } from './retention.js';
-import { Transactions } from './transactions.js';
+import { TopicTransactions } from './transactions.js';
 import type { BatchCodec, ReadOptions, ReadyStore } from './types.js';
 
 const CONSUMER_READ = { maxBatches: 1_000, maxBytes: 4 * 2 ** 20 };
@@ -26,7 +26,7 @@ export function storeOn<Message extends MessageHashes>(
 ): StoreOnDatabase<Message> {
   const open = new OpenCalls();
   const calls = joinedCalls(database);
-  const layouts = new Layouts(codec !== undefined);
+  const layouts = new ParsedLayouts(codec !== undefined);
   const watchers = new Set<(topic: string) => void>();
   const appends = new Appends(database, calls, layouts, codec, (topic) => {
     // A watcher that throws must not fail an append that is committed.
@@ -34,7 +34,7 @@ export function storeOn<Message extends MessageHashes>(
   });
   // After a failure, the retention deletes the rest.
   const sweepSoon = () => void open.follow(() => sweep(database)).catch(() => undefined);
-  const transactions = new Transactions(database, calls, layouts, sweepSoon);
+  const transactions = new TopicTransactions(database, calls, layouts, sweepSoon);
   const unguarded = { topic: (name: string) => readsOf(calls, layouts, name) };
   let closing: Promise<void> | undefined;
 

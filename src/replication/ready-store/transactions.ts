@@ -1,16 +1,16 @@
 /** Runs the work of a transaction without a lock, and after a conflict again with the lock of its topic. */
 import { checkFunction } from '../../modules/errors.js';
 import type { TopicWork } from '../index.js';
-import { Attempt, type TopicLock } from './attempt.js';
+import { type TopicLock, WorkAttempt } from './attempt.js';
 import { type Database, GaveWay, type Locked } from './database.js';
 import { checkTopic } from './input.js';
 import type { Calls } from './joined.js';
-import type { Layouts } from './layouts.js';
+import type { ParsedLayouts } from './layouts.js';
 
 /** These take about as long as the default timeout. */
 const MAX_TRIES = 20;
 
-export class Transactions {
+export class TopicTransactions {
   /** The topics whose last transaction has failed under the lock. They share no statement, because they would make it fail. */
   readonly #failing = new Set<string>();
 
@@ -18,7 +18,7 @@ export class Transactions {
   constructor(
     private readonly database: Database,
     private readonly calls: Calls,
-    private readonly layouts: Layouts,
+    private readonly layouts: ParsedLayouts,
     private readonly onDeleted: () => void,
   ) {}
 
@@ -51,7 +51,7 @@ export class Transactions {
 
   async #runWith<Result>(lock: TopicLock, topic: string, work: TopicWork<Uint8Array, Result>): Promise<Result> {
     const isLast = lock.taken !== undefined;
-    const attempt = new Attempt(topic, this.calls, this.layouts, lock);
+    const attempt = new WorkAttempt(topic, this.calls, this.layouts, lock);
     try {
       const result = await Promise.try(work, attempt.writes()).catch(async (error: unknown) => {
         // Values of different moments can be the cause.

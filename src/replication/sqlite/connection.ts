@@ -1,7 +1,7 @@
 /** One connection to the file, which keeps its prepared statements. */
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 
-export class Connection {
+export class FileConnection {
   readonly database: DatabaseSync;
   readonly #prepared = new Map<string, StatementSync>();
 

@@ -5,7 +5,7 @@ import { Sequence, systemClock, withTimeLimit } from '../../platform/index.js';
 import type { TopicId } from '../index.js';
 import { type Database, type Locked, PER_MS, type Statements } from '../ready-store/index.js';
 import { whenFree } from './busy.js';
-import type { Connection } from './connection.js';
+import type { FileConnection } from './connection.js';
 import { presentLife, takeNewLife } from './life.js';
 import { changesOf, endOf, headOf, keysOf, namesOf, oldLogsOf, pagesOf, recordOf } from './reads.js';
 import { appendParts, nowPosition, trimLogs, writeChange } from './writes.js';
@@ -14,13 +14,13 @@ import { appendParts, nowPosition, trimLogs, writeChange } from './writes.js';
 const PAUSE_BEFORE_TRIM_MS = 3;
 
 export interface OpenFile {
-  readonly reader: Connection;
-  readonly writer: Connection;
+  readonly reader: FileConnection;
+  readonly writer: FileConnection;
   /** See `joinUsers`. */
   readonly users: DatabaseSync;
 }
 
-type InTransaction = <Result>(work: (connection: Connection, life: string) => Result) => Promise<Result>;
+type InTransaction = <Result>(work: (connection: FileConnection, life: string) => Result) => Promise<Result>;
 
 interface WriteLock extends Pick<Locked, 'commit' | 'release'> {
   readonly run: InTransaction;

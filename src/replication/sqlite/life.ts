@@ -5,16 +5,16 @@
 import { randomUUID } from 'node:crypto';
 import { DatabaseSync } from 'node:sqlite';
 import { isBusy } from './busy.js';
-import type { Connection } from './connection.js';
+import type { FileConnection } from './connection.js';
 
 /** Returns undefined if the store needs a new life. */
-export function presentLife(connection: Connection): string | undefined {
+export function presentLife(connection: FileConnection): string | undefined {
   const text = 'SELECT life FROM ready_store, pragma_schema_version WHERE life_schema_version = schema_version';
   return connection.get<{ life: string }>(text)?.life;
 }
 
 /** The caller holds the write lock. */
-export function takeNewLife(connection: Connection): string {
+export function takeNewLife(connection: FileConnection): string {
   const life = randomUUID();
   const text =
     'UPDATE ready_store SET life = ?, life_schema_version = (SELECT schema_version FROM pragma_schema_version)';

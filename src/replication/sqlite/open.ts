@@ -4,7 +4,7 @@ import { IsthmusError, isRecord, messageOf, refuseArgument, show } from '../../m
 import type { MessageHashes } from '../index.js';
 import { checkStoreOptions, type ReadyStore, type ReadyStoreOptions, storeOn } from '../ready-store/index.js';
 import { whenFree } from './busy.js';
-import { Connection } from './connection.js';
+import { FileConnection } from './connection.js';
 import { databaseOf, type OpenFile } from './database.js';
 import { joinUsers, takeNewLife } from './life.js';
 import { createSchema, hasSchema } from './schema.js';
@@ -49,7 +49,7 @@ async function openFile(given: string, timeoutMs: number): Promise<OpenFile> {
   await whenFree(timeoutMs, () => checkLogFits(file));
   const opened: { close(): void }[] = [];
   try {
-    const writer = new Connection(file);
+    const writer = new FileConnection(file);
     const { database } = writer;
     opened.push(database);
     await whenFree(timeoutMs, () => hasSchema(database, given));
@@ -63,7 +63,7 @@ async function openFile(given: string, timeoutMs: number): Promise<OpenFile> {
     const users = joinUsers(`${file}-lock`, () => takeNewLife(writer));
     opened.push(users);
     database.exec('COMMIT');
-    return { reader: new Connection(file), writer, users };
+    return { reader: new FileConnection(file), writer, users };
   } catch (error) {
     for (const one of opened.reverse()) one.close();
     throw error;

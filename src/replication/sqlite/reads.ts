@@ -12,7 +12,7 @@ import {
   type RunsQuery,
   type TopicHead,
 } from '../ready-store/index.js';
-import type { Connection } from './connection.js';
+import type { FileConnection } from './connection.js';
 
 export interface TopicColumns {
   readonly is_live: number;
@@ -36,22 +36,22 @@ export const LOGS = `SELECT id, topic, segment_id, deleted_up_to, coalesce(last,
     coalesce(own_batches, 0) AS own_batches, coalesce(own_bytes, 0) AS own_bytes
   FROM logs LEFT JOIN runs ON log_id = id AND last = (SELECT max(last) FROM runs WHERE log_id = id)`;
 
-export function topicOf(connection: Connection, topic: string): TopicColumns {
+export function topicOf(connection: FileConnection, topic: string): TopicColumns {
   const text = 'SELECT is_live, generation, layout, sole_segment FROM topics WHERE name = ?';
   return connection.get<TopicColumns>(text, topic) ?? NEVER_CREATED;
 }
 
-export function headOf(connection: Connection, topic: string, life: string): TopicHead {
+export function headOf(connection: FileConnection, topic: string, life: string): TopicHead {
   const { is_live, generation, layout } = topicOf(connection, topic);
   return { exists: is_live === 1, generation, layout, life };
 }
 
-export function recordOf(connection: Connection, { topic, key }: RecordKey): string | null {
+export function recordOf(connection: FileConnection, { topic, key }: RecordKey): string | null {
   const text = 'SELECT value FROM topic_records WHERE topic = ? AND key = ?';
   return connection.get<{ value: string }>(text, topic, key)?.value ?? null;
 }
 
-export function keysOf(connection: Connection, topic: string, prefix: string): string[] {
+export function keysOf(connection: FileConnection, topic: string, prefix: string): string[] {
   const text = 'SELECT key FROM topic_records WHERE topic = ? AND key >= ? ORDER BY key';
   const keys: string[] = [];
   for (const { key } of connection.iterate<{ key: string }>(text, topic, prefix)) {
@@ -61,11 +61,11 @@ export function keysOf(connection: Connection, topic: string, prefix: string): s
   return keys;
 }
 
-export function logOf(connection: Connection, topic: string, segmentId: number): Log | undefined {
+export function logOf(connection: FileConnection, topic: string, segmentId: number): Log | undefined {
   return connection.get<Log>(`${LOGS} WHERE topic = ? AND segment_id = ?`, topic, segmentId);
 }
 
-export function pagesOf(connection: Connection, queries: readonly RunsQuery[], life: string): RunsPage[] {
+export function pagesOf(connection: FileConnection, queries: readonly RunsQuery[], life: string): RunsPage[] {
   const pages: RunsPage[] = [];
   let bytes = 0;
   for (const query of queries) {
@@ -77,7 +77,7 @@ export function pagesOf(connection: Connection, queries: readonly RunsQuery[], l
   return pages;
 }
 
-function pageOf(connection: Connection, query: RunsQuery, life: string): RunsPage {
+function pageOf(connection: FileConnection, query: RunsQuery, life: string): RunsPage {
   const { topic, segmentId, after, maxBatches, maxBytes, ignoresCopyData } = query;
   const log = logOf(connection, topic, segmentId);
   const text = `SELECT last, count, origin, life, iif(origin IS NULL OR NOT ?, frames, x'') AS frames
@@ -103,7 +103,7 @@ interface FirstOwnRun {
   readonly frames: Uint8Array;
 }
 
-export function endOf(connection: Connection, { topic, segmentId, after }: EndQuery): LogEnd {
+export function endOf(connection: FileConnection, { topic, segmentId, after }: EndQuery): LogEnd {
   const log = logOf(connection, topic, segmentId);
   if (log === undefined || after === null) return { last: log?.last ?? null, backlog: null };
   const text = `SELECT last, count, own_batches - count AS batches_before, own_bytes - length(frames) AS bytes_before,
@@ -116,13 +116,13 @@ export function endOf(connection: Connection, { topic, segmentId, after }: EndQu
   return { last: log.last, backlog: { batches, frameBytes, first } };
 }
 
-export function namesOf(connection: Connection, condition: string, ...values: number[]): string[] {
+export function namesOf(connection: FileConnection, condition: string, ...values: number[]): string[] {
   const rows = connection.all<{ name: string }>(`SELECT name FROM topics WHERE ${condition}`, ...values);
   return rows.map(({ name }) => name);
 }
 
 /** One writer at a time takes the next number, so the numbers are in the order of the commits. */
-export function changesOf(connection: Connection, since: string | undefined, life: string): StoreChanges {
+export function changesOf(connection: FileConnection, since: string | undefined, life: string): StoreChanges {
   const prefix = `${life}/`;
   const newest = connection.get<{ newest: number | null }>('SELECT max(changed) AS newest FROM topics')?.newest;
   const topics = since?.startsWith(prefix)
@@ -138,7 +138,7 @@ interface OldLogColumns {
   readonly segment_id: number;
 }
 
-export function oldLogsOf(connection: Connection, upTo: number): OldLog[] {
+export function oldLogsOf(connection: FileConnection, upTo: number): OldLog[] {
   const text = `SELECT id, topic, generation, segment_id FROM logs LEFT JOIN topics ON name = topic
     WHERE topic IS NULL OR (?1 >= 0 AND EXISTS (SELECT 1 FROM runs WHERE log_id = id AND last <= ?1)) ORDER BY id`;
   return connection.all<OldLogColumns>(text, upTo).map(({ id, topic, generation, segment_id }) => ({

@@ -10,14 +10,14 @@ import {
   type Trim,
   type Trimmed,
 } from '../ready-store/index.js';
-import type { Connection } from './connection.js';
+import type { FileConnection } from './connection.js';
 import { headOf, LOGS, type Log, logOf, recordOf, topicOf } from './reads.js';
 
 export function nowPosition(): number {
   return Date.now() * PER_MS;
 }
 
-export function writeChange(connection: Connection, change: TopicChange, life: string): boolean {
+export function writeChange(connection: FileConnection, change: TopicChange, life: string): boolean {
   const { topic, expectedHead, row, parts } = change;
   if (expectedHead !== null && !isSameHead(expectedHead, headOf(connection, topic, life))) return false;
   if (change.expectedRecords.some(([key, text]) => recordOf(connection, { topic, key }) !== text)) return false;
@@ -42,7 +42,7 @@ export function writeChange(connection: Connection, change: TopicChange, life: s
   return true;
 }
 
-export function appendParts(connection: Connection, { topic, layout, parts }: Append, life: string): AppendResult {
+export function appendParts(connection: FileConnection, { topic, layout, parts }: Append, life: string): AppendResult {
   const stored = topicOf(connection, topic);
   const needed = stored.sole_segment === null ? stored.layout : null;
   if (layout !== needed) return { type: 'otherLayout', layout: needed };
@@ -55,14 +55,20 @@ export function appendParts(connection: Connection, { topic, layout, parts }: Ap
   return { type: 'stored', generation: stored.generation, life, ends };
 }
 
-function markChanged(connection: Connection, topic: string): void {
+function markChanged(connection: FileConnection, topic: string): void {
   const text = `INSERT INTO topics (name, changed) VALUES (?, (SELECT coalesce(max(changed), 0) + 1 FROM topics))
     ON CONFLICT DO UPDATE SET changed = excluded.changed`;
   connection.run(text, topic);
 }
 
 /** Returns the position of the last batch. */
-function addPart(connection: Connection, topic: string, segmentId: number, part: Part, life: string | null): number {
+function addPart(
+  connection: FileConnection,
+  topic: string,
+  segmentId: number,
+  part: Part,
+  life: string | null,
+): number {
   const log = logOf(connection, topic, segmentId) ?? createLog(connection, topic, segmentId);
   let last = Math.max(log.last, nowPosition() - 1);
   let { own_batches: ownBatches, own_bytes: ownBytes } = log;
@@ -82,7 +88,7 @@ function addPart(connection: Connection, topic: string, segmentId: number, part:
 }
 
 /** The positions of a segment come after those of its parents. */
-function createLog(connection: Connection, topic: string, segmentId: number): Log {
+function createLog(connection: FileConnection, topic: string, segmentId: number): Log {
   const text = `INSERT INTO logs (topic, segment_id, starts_after)
     SELECT ?1, ?2, coalesce(max(last), 0) FROM (${LOGS} WHERE topic = ?1)
     RETURNING id, deleted_up_to, starts_after AS last, 0 AS own_batches, 0 AS own_bytes`;
@@ -96,7 +102,7 @@ interface OldRun {
   readonly bytes: number;
 }
 
-export function trimLogs(connection: Connection, trims: readonly Trim[]): Trimmed {
+export function trimLogs(connection: FileConnection, trims: readonly Trim[]): Trimmed {
   const oldRuns = `SELECT last, count, origin, length(frames) AS bytes FROM runs
     WHERE log_id = ? AND last <= ? ORDER BY last`;
   let room: number = TRIM.bytes;
