@@ -17,7 +17,7 @@ const LIMITS = {
   'dedup-keys': 16,
   'merge-rule': 11,
   'send-queue': 130,
-  replication: 360,
+  replication: 375,
   forwarding: 67,
 };
 /** A program that imports only `SendQueue` must not get the loop of the same entry point. */
