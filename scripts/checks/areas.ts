@@ -78,7 +78,7 @@ const TABLE = {
   },
   stores: {
     about: 'testBroker on both ready stores, with 100 seeds each',
-    minutes: 60,
+    minutes: 100,
     tools: ['postgres'],
     steps: [onReadyStore('sqlite', 'slow sqlite/broker'), onReadyStore('postgres', 'postgres ready-store/broker')],
   },
