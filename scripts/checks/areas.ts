@@ -52,6 +52,7 @@ const onReadyStore = (store: string, tests: string): Step => ({
   name: `stores:${store}`,
   command: `vitest run --project ${tests}`,
   env: { ISTHMUS_STORE_SEEDS: '1-100' },
+  limitMinutes: 90,
   hasTests: true,
 });
 
