@@ -25,6 +25,7 @@ jobs:
           - adapter
           - kafka
           - destination
+          - stores
           - faults
           - heavy
           - seeds
