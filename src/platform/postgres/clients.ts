@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type pg from 'pg';
 import { IsthmusError } from '../../modules/errors.js';
-import { orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
+import { after, orAborted, systemClock, withTimeLimit } from '../../platform/index.js';
 
 /** A pool of `pg`, or a wrapper, which may have only the first two members. */
 export interface ClientPool {
@@ -49,6 +49,14 @@ export function connectWithin(pool: ClientPool, timeoutMs: number): Promise<pg.P
       throw new Error(`\`pool\` has given no connection within ${timeoutMs} ms`);
     }),
   );
+}
+
+/** Rejects with `message` if a call has no result within the timeout. The call itself goes on, so close its connection. */
+export function orTimedOut<Result>(call: Promise<Result>, timeoutMs: number, message: string): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const cancel = after(systemClock, timeoutMs, () => reject(new Error(message)));
+    call.finally(cancel).then(resolve, reject);
+  });
 }
 
 /** False for a wrapper that hides the options of its pool. A client from other options could reach any server. */

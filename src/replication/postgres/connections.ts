@@ -1,8 +1,7 @@
 /** Borrows the connections of the host's pool, and leaves their sessions as they are. No statement waits longer on the server than its caller. */
 import { EventEmitter } from 'node:events';
 import type pg from 'pg';
-import { after, systemClock } from '../../platform/index.js';
-import { AS_TEXT, type ClientPool, close, ignoreError, primaryOf } from '../../platform/postgres/index.js';
+import { AS_TEXT, type ClientPool, close, ignoreError, orTimedOut, primaryOf } from '../../platform/postgres/index.js';
 
 /** The server ends a wait first. The limit in this process is for a server that does not respond at all. */
 const GRACE_MS = 1_000;
@@ -92,12 +91,8 @@ export class PoolConnections implements Session {
   }
 
   inTime<Result>(call: Promise<Result>): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      const cancel = after(systemClock, this.timeoutMs + GRACE_MS, () => {
-        reject(new Error(`PostgreSQL has not responded within the timeout of ${this.timeoutMs} ms`));
-      });
-      call.finally(cancel).then(resolve, reject);
-    });
+    const message = `PostgreSQL has not responded within the timeout of ${this.timeoutMs} ms`;
+    return orTimedOut(call, this.timeoutMs + GRACE_MS, message);
   }
 }
 

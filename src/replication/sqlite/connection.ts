@@ -1,5 +1,6 @@
 /** One connection to the file, which keeps its prepared statements. */
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
+import { getOrCreate } from '../../platform/index.js';
 
 export class FileConnection {
   readonly database: DatabaseSync;
@@ -42,8 +43,6 @@ export class FileConnection {
   }
 
   #statement(text: string): StatementSync {
-    const statement = this.#prepared.get(text) ?? this.database.prepare(text);
-    this.#prepared.set(text, statement);
-    return statement;
+    return getOrCreate(this.#prepared, text, () => this.database.prepare(text));
   }
 }

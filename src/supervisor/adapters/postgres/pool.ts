@@ -1,10 +1,10 @@
 /** Where connections come from: a pool that the storage opens for a URL, or the pool of the host. */
 import type pg from 'pg';
-import { after, systemClock } from '../../../platform/index.js';
 import {
   type ClientPool,
   clientBeside,
   ignoreError,
+  orTimedOut,
   type Primary,
   primaryOf,
 } from '../../../platform/postgres/index.js';
@@ -73,21 +73,14 @@ export function hostPool(driver: typeof pg, pool: ClientPool, timeoutMs: number)
     primary,
     connect: async () => {
       const client = await primary.borrow(timeoutMs);
+      // Older versions of `pg` ignore the `query_timeout` of a single query. Newer versions time out first, with the same message.
       return sessionOf(client, (text, values = []) =>
-        withQueryTimeout(client.query({ text, values, ...perQuery }), limits.query_timeout),
+        orTimedOut(client.query({ text, values, ...perQuery }), limits.query_timeout, 'Query read timeout'),
       );
     },
     newClient: () => clientBeside(driver, pool, limits),
     close: async () => undefined,
   };
-}
-
-/** Older versions of `pg` ignore the `query_timeout` of a single query. Newer versions time out first, with the same message. */
-function withQueryTimeout<Result>(query: Promise<Result>, timeoutMs: number): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    const cancel = after(systemClock, timeoutMs, () => reject(new Error('Query read timeout')));
-    query.finally(cancel).then(resolve, reject);
-  });
 }
 
 function limitsOf(timeoutMs: number) {
