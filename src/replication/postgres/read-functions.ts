@@ -55,7 +55,7 @@ export function readFunctionsIn(schema: string): string {
     batches bigint;
     bytes bigint;
     all_bytes bigint := 0;
-    is_full boolean;
+    has_more boolean;
   BEGIN
     FOR query IN
       SELECT id, deleted_up_to, after, starts_after, "maxBatches", "maxBytes", "ignoresCopyData",
@@ -66,7 +66,7 @@ export function readFunctionsIn(schema: string): string {
       LEFT JOIN ${schema}.logs ON logs.topic = asked.topic AND segment_id = "segmentId"
       LEFT JOIN ${schema}.topics ON name = asked.topic
     LOOP
-      is_full := false;
+      has_more := false;
       batches := 0;
       bytes := 0;
       -- The index keeps the entries of deleted runs until a vacuum, so the scan begins after them.
@@ -74,18 +74,18 @@ export function readFunctionsIn(schema: string): string {
         SELECT last, count, origin, runs.life::text, CASE WHEN origin IS NULL OR NOT query."ignoresCopyData" THEN frames ELSE '' END
         FROM ${schema}.runs WHERE log_id = query.id AND last > greatest(query.after, query.starts_after) ORDER BY last
       LOOP
+        has_more := batches >= query."maxBatches" OR (batches > 0 AND bytes >= query."maxBytes");
+        EXIT WHEN has_more;
         RETURN NEXT;
         batches := batches + least(run_count, run_last - query.after);
         IF run_last - run_count >= query.after THEN
           bytes := bytes + greatest(0, octet_length(run_frames) - run_count * ${HEADER_BYTES});
         END IF;
-        is_full := batches >= query."maxBatches" OR bytes >= query."maxBytes";
-        EXIT WHEN is_full;
       END LOOP;
 
       run_last := query.deleted_up_to;
       run_count := 0;
-      run_origin := CASE WHEN NOT is_full THEN query.head END;
+      run_origin := CASE WHEN NOT has_more THEN query.head END;
       run_life := query.life;
       run_frames := NULL;
       RETURN NEXT;

@@ -8,6 +8,7 @@ import type { Locked, TopicHead, TopicRow } from './database.js';
 import { TopicDraft } from './draft.js';
 import { checkBatches, checkSegmentId, checkText, MAX_INT32 } from './input.js';
 import { type Calls, joinedCalls } from './joined.js';
+import type { TopicSnapshot } from './last-writes.js';
 import { type ParsedLayouts, soleSegmentOf } from './layouts.js';
 import { readsOf } from './reads.js';
 import { pack } from './runs.js';
@@ -21,6 +22,8 @@ export interface TopicLock {
 
 export class WorkAttempt {
   deletesLogs = false;
+  /** The topic after a write without the lock, if all of it is known. */
+  result: TopicSnapshot | undefined;
   #hasConflict = false;
   #hasSent = false;
   #draft: TopicDraft;
@@ -31,6 +34,7 @@ export class WorkAttempt {
     private readonly shared: Calls,
     private readonly layouts: ParsedLayouts,
     private readonly lock: TopicLock,
+    private readonly guess: TopicSnapshot | undefined,
   ) {
     this.#draft = new TopicDraft(topic);
   }
@@ -91,7 +95,11 @@ export class WorkAttempt {
     if (this.lock.taken === undefined) {
       if (!draft.hasWrites) return this.checkReads();
       this.deletesLogs = draft.deletesLogs;
-      if (await this.shared.write(draft.change)) return;
+      if (await this.shared.write(draft.change)) {
+        this.result = draft.snapshot;
+        return;
+      }
+      if (draft.isGuess) this.#refuse();
     }
     await this.#flush();
   }
@@ -112,6 +120,12 @@ export class WorkAttempt {
   async #head(): Promise<TopicHead> {
     const draft = this.#draft;
     if (draft.expectedHead !== undefined) return { ...draft.expectedHead, ...draft.row };
+    if (this.guess !== undefined && this.lock.taken === undefined && draft.reads === 0) {
+      draft.isGuess = true;
+      draft.expectedHead = this.guess.head;
+      draft.allRecords = this.guess.records;
+      return this.#head();
+    }
     const { head, records } = await (await this.#calls()).heads({ topic: this.topic, withRecords: true });
     // Other calls of the work can have come in between.
     if (draft.reads === 0 && records !== null) draft.allRecords = new Map(records);

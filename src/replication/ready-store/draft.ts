@@ -1,11 +1,14 @@
 /** What one run of a transaction has read, and what it has written but not yet sent to the database. */
-import type { Part, TopicChange, TopicHead } from './database.js';
+import { FEW_RECORDS, type Part, type TopicChange, type TopicHead } from './database.js';
+import type { TopicSnapshot } from './last-writes.js';
 
 export class TopicDraft {
   expectedHead: TopicHead | undefined;
   readonly expectedRecords = new Map<string, string | null>();
   /** All records at the moment of `expectedHead`, if they have come with it. */
   allRecords: ReadonlyMap<string, string> | undefined;
+  /** True if the head and the records come from an earlier transaction, and not from a read. */
+  isGuess = false;
   row: TopicChange['row'] = null;
   readonly records = new Map<string, string | null>();
   parts: Part[] = [];
@@ -19,7 +22,7 @@ export class TopicDraft {
   }
 
   get isOfOneMoment(): boolean {
-    return this.reads < 2 || this.allRecords !== undefined;
+    return !this.isGuess && (this.reads < 2 || this.allRecords !== undefined);
   }
 
   get hasWrites(): boolean {
@@ -41,6 +44,18 @@ export class TopicDraft {
       records: [...this.records],
       parts: this.parts,
     };
+  }
+
+  /** The topic after this change, if all of it is known. */
+  get snapshot(): TopicSnapshot | undefined {
+    if (this.expectedHead === undefined || this.allRecords === undefined || this.#clears) return undefined;
+    const records = new Map(this.allRecords);
+    for (const [key, text] of this.records) {
+      if (text === null) records.delete(key);
+      else records.set(key, text);
+    }
+    const { exists, generation, layout, life } = { ...this.expectedHead, ...this.row };
+    return records.size > FEW_RECORDS ? undefined : { head: { exists, generation, layout, life }, records };
   }
 
   /** Returns undefined if only the database knows the record, and null if there is none. */

@@ -5,6 +5,7 @@ import { type TopicLock, WorkAttempt } from './attempt.js';
 import { type Database, GaveWay, type Locked } from './database.js';
 import { checkTopic } from './input.js';
 import type { Calls } from './joined.js';
+import { LastWrites } from './last-writes.js';
 import type { ParsedLayouts } from './layouts.js';
 
 /** These take about as long as the default timeout. */
@@ -13,6 +14,7 @@ const MAX_TRIES = 20;
 export class TopicTransactions {
   /** The topics whose last transaction has failed under the lock. They share no statement, because they would make it fail. */
   readonly #failing = new Set<string>();
+  readonly #lastWrites = new LastWrites();
 
   /** `onDeleted` is called after a commit that has deleted a topic or a segment. */
   constructor(
@@ -51,7 +53,8 @@ export class TopicTransactions {
 
   async #runWith<Result>(lock: TopicLock, topic: string, work: TopicWork<Uint8Array, Result>): Promise<Result> {
     const isLast = lock.taken !== undefined;
-    const attempt = new WorkAttempt(topic, this.calls, this.layouts, lock);
+    const guess = this.#lastWrites.take(topic);
+    const attempt = new WorkAttempt(topic, this.calls, this.layouts, lock, guess);
     try {
       const result = await Promise.try(work, attempt.writes()).catch(async (error: unknown) => {
         // Values of different moments can be the cause.
@@ -60,11 +63,13 @@ export class TopicTransactions {
       });
       await attempt.finish();
       await (await lock.taken)?.commit();
+      this.#lastWrites.keep(topic, attempt.result);
       if (attempt.deletesLogs) this.onDeleted();
       return result;
     } catch (error) {
       if (isLast || !attempt.canRunAgain) throw error;
-      await lock.take();
+      if (guess === undefined) await lock.take();
+      else this.#lastWrites.takeOutdated(topic);
       return this.#runWith(lock, topic, work);
     }
   }

@@ -90,7 +90,8 @@ function pageOf(connection: FileConnection, query: RunsQuery, life: string): Run
     runs.push(run);
     batches += Math.min(run.count, run.last - after);
     if (run.last - run.count >= after) bytes += Math.max(0, run.frames.length - run.count * HEADER_BYTES);
-    if (batches >= maxBatches || bytes >= maxBytes) return { runs, deletedUpTo, headAtEnd: null };
+    const isFull = batches >= maxBatches || bytes >= maxBytes;
+    if (isFull && run.last !== log?.last) return { runs, deletedUpTo, headAtEnd: null };
   }
   return { runs, deletedUpTo, headAtEnd: headOf(connection, topic, life) };
 }

@@ -7,9 +7,28 @@ import type { TopicReads, TopicWrites } from '../store.js';
 
 const RECENT_BATCHES = { maxBatches: 100, maxBytes: 2 ** 20 };
 const RECENT_MS = 100;
+const ALONE_MS = 400;
 
 /** The stores that have returned a copy with its mark. */
 const MARKING = new WeakSet<object>();
+
+/**
+ * The first job with copies runs alone, for a short time. Otherwise each topic of the first requests would make the check below,
+ * which takes several calls of the store.
+ */
+export class FirstJobAlone {
+  #end: Promise<unknown> | undefined;
+
+  /** Without `sleep`, no job waits. */
+  constructor(private readonly sleep: ((ms: number) => Promise<unknown>) | undefined) {}
+
+  async run<Result>(job: () => Promise<Result>): Promise<Result> {
+    if (this.#end !== undefined) return this.#end.then(job);
+    const result = job();
+    this.#end = Promise.race([Promise.allSettled([result]), this.sleep?.(ALONE_MS)]);
+    return result;
+  }
+}
 
 /** Runs `append`, and throws if its first copy comes back as a batch of a local producer. It never reads a whole segment to find that copy. */
 export async function checkMarked<Data>(

@@ -61,7 +61,7 @@ export async function scan<Data, Message>(
   { format, readHabit, clock }: ScanTools<Data, Message>,
 ): Promise<Scan<Data>> {
   async function read(after: SourcePosition | undefined, limit: ReadLimit) {
-    const result = await readSegment(reads, segmentId, after, { ...limit, ignoresCopyData: true });
+    const result = await readSegment(reads, segmentId, after, limit);
     const { batches, retention } = checkedResult(result, after, { format, hasLives: true });
     return { batches, retention, factsAtEnd: result.factsAtEnd ? checkedFacts(result.factsAtEnd) : undefined };
   }
@@ -80,7 +80,7 @@ export async function scan<Data, Message>(
   for (let count = 0; count < MAX_READS && !hasEnded && roomBytes >= 0; count++) {
     if (count === READS_WITHOUT_END) end = (await reads.lastPosition?.(segmentId)) ?? undefined;
     const { limit } = size.limitFor(DIRECT_BYTES, guessBytes);
-    const { batches, retention, factsAtEnd } = await read(after, limit);
+    const { batches, retention, factsAtEnd } = await read(after, { ...limit, ignoresCopyData: true });
     const [first] = batches;
     if (first !== undefined && readHabit.startsTrial(batches, clock.nowMs)) {
       readHabit.takeTrial(first.position, (await read(after, TRIAL)).batches);
@@ -104,7 +104,7 @@ export async function scan<Data, Message>(
     }
   }
   if (isPresent) return { own, copies, deletedUpTo, hasEnded, anchor: 'present', facts };
-  const [oldest] = (await read(undefined, ONE_BATCH)).batches;
+  const [oldest] = (await read(undefined, { ...ONE_BATCH, ignoresCopyData: true })).batches;
   const isDeleted = oldest === undefined || isAfter(oldest.position, anchor);
   return { own, copies, deletedUpTo, hasEnded, anchor: isDeleted ? 'deleted' : 'missing' };
 }

@@ -16,6 +16,7 @@ const RETRY_MS = 10_000;
 interface SeenBatch {
   readonly position: SourcePosition;
   readonly bytes: number;
+  readonly isCopy?: boolean;
 }
 
 export class ReadHabit {
@@ -26,10 +27,13 @@ export class ReadHabit {
     return this.#keepsMaxBytes === true;
   }
 
-  /** If it returns true, repeat the read that has found these batches with the limits of `TRIAL`. */
+  /** If it returns true, repeat the read that has found these batches with the limits of `TRIAL`, and with the data of copies. */
   startsTrial(found: readonly SeenBatch[], nowMs: number): boolean {
     if (this.#keepsMaxBytes !== undefined || nowMs - this.#triedAtMs < RETRY_MS) return false;
-    if (found.length < TRIAL.maxBatches || (found[0]?.bytes ?? 0) <= TRIAL.maxBytes) return false;
+    const [first] = found;
+    if (first === undefined || found.length < TRIAL.maxBatches) return false;
+    // The store can have left out the data of a copy.
+    if (first.bytes <= TRIAL.maxBytes && !first.isCopy) return false;
     this.#triedAtMs = nowMs;
     return true;
   }
@@ -37,8 +41,8 @@ export class ReadHabit {
   /** `first` is the position of the first batch of the earlier read. */
   takeTrial(first: SourcePosition, result: readonly SeenBatch[]): void {
     const [batch] = result;
-    // Batches have been deleted between the two reads.
-    if (batch !== undefined && !isSameEntry(batch.position, first)) return;
+    // Batches have been deleted between the two reads, or the first one is too small to show anything.
+    if (batch !== undefined && (!isSameEntry(batch.position, first) || batch.bytes <= TRIAL.maxBytes)) return;
     this.#keepsMaxBytes = batch !== undefined && result.length <= MOST_KEPT;
   }
 }
