@@ -6,22 +6,7 @@ export const BY_INDEX = `SET enable_seqscan = off SET enable_bitmapscan = off SE
   SET enable_hashjoin = off SET enable_mergejoin = off SET jit = off SET plan_cache_mode = force_generic_plan`;
 
 export function readFunctionsIn(schema: string): string {
-  // A copy or a restore has another start of the server, another database, or another file for its tables.
-  const here = `extract(epoch FROM pg_postmaster_start_time()) || ' ' || pg_relation_filepath('${schema}.topics')`;
   return `
-  CREATE FUNCTION ${schema}.present_life() RETURNS uuid LANGUAGE plpgsql AS $$
-  DECLARE
-    here text := ${here};
-    present uuid;
-  BEGIN
-    LOOP
-      SELECT life INTO present FROM ${schema}.lives WHERE place = here;
-      IF FOUND THEN RETURN present; END IF;
-      -- If several processes come at once, the first one wins, and the others wait for its commit.
-      INSERT INTO ${schema}.lives VALUES (here) ON CONFLICT DO NOTHING;
-    END LOOP;
-  END $$;
-
   CREATE FUNCTION ${schema}.read_heads(queries jsonb) RETURNS json LANGUAGE plpgsql ${BY_INDEX} AS $$
   DECLARE
     present uuid := ${schema}.present_life();
@@ -46,11 +31,12 @@ export function readFunctionsIn(schema: string): string {
   END $$;
 
   -- A row with the count 0 follows the runs of each query. It has deleted_up_to, and at the end of the log the topic and the present life.
-  -- All statements of a stable function see one moment.
+  -- All statements of a stable function see one moment. If a restore has ended since, they see empty tables, so a missing topic proves nothing.
   CREATE FUNCTION ${schema}.read_runs(queries jsonb)
   RETURNS TABLE (run_last bigint, run_count int, run_origin text, run_life text, run_frames bytea)
   LANGUAGE plpgsql STABLE ${BY_INDEX} SET work_mem = '64MB' AS $$
   DECLARE
+    present text := ${schema}.present_life();
     query record;
     batches bigint;
     bytes bigint;
@@ -59,8 +45,7 @@ export function readFunctionsIn(schema: string): string {
   BEGIN
     FOR query IN
       SELECT id, deleted_up_to, after, starts_after, "maxBatches", "maxBytes", "ignoresCopyData",
-        json_build_array(coalesce(is_live, false), coalesce(generation, 0), layout)::text AS head,
-        (SELECT life::text FROM ${schema}.lives WHERE place = ${here}) AS life
+        CASE WHEN name IS NOT NULL THEN json_build_array(is_live, generation, layout)::text END AS head
       FROM jsonb_to_recordset(queries)
         AS asked (topic text, "segmentId" int, after bigint, "maxBatches" int, "maxBytes" int, "ignoresCopyData" boolean)
       LEFT JOIN ${schema}.logs ON logs.topic = asked.topic AND segment_id = "segmentId"
@@ -86,7 +71,7 @@ export function readFunctionsIn(schema: string): string {
       run_last := query.deleted_up_to;
       run_count := 0;
       run_origin := CASE WHEN NOT has_more THEN query.head END;
-      run_life := query.life;
+      run_life := present;
       run_frames := NULL;
       RETURN NEXT;
       all_bytes := all_bytes + bytes + batches * ${HEADER_BYTES};

@@ -2,13 +2,15 @@
 import { createHash } from 'node:crypto';
 import { checkVersion, IsthmusError, messageOf, show } from '../../modules/errors.js';
 import { type PoolConnections, type Query, resultOf, stateOf } from './connections.js';
+import { lifeFunctionIn } from './life-function.js';
 import { readFunctionsIn } from './read-functions.js';
 import { TABLES, tablesIn, VERSION } from './tables.js';
 import { writeFunctionsIn } from './write-functions.js';
 
-/** It has the type `xid8`, and `gen_random_uuid`. */
-const OLDEST_SERVER = 13;
+/** It has unlogged sequences. */
+const OLDEST_SERVER = 15;
 const PRIVILEGES = ['SELECT', 'INSERT', 'UPDATE', 'DELETE'];
+const OF_SEQUENCE = ['SELECT', 'UPDATE'];
 const SQLSTATE = { noPrivilege: '42501', noColumn: '42703' };
 /** A table, a function or a type of that name exists. */
 const DUPLICATE = /^(42P07|42723|42710)$/;
@@ -49,8 +51,6 @@ export function prepareSchema(connections: PoolConnections, name: string): Promi
     }
     await checkTables(query, connections.settings, name, found);
     await followRename(query, connections.settings, name);
-    // Otherwise a transaction of the application could store the life, and all topics would wait for its commit.
-    await query(`${connections.settings}; SELECT "${name}".present_life()`);
     return { isReadCommitted: found.isolation === 'read committed' };
   });
 }
@@ -61,7 +61,8 @@ function beginAlone(settings: string, name: string): string {
 }
 
 function functionsOf(name: string): string {
-  return `${readFunctionsIn(`"${name}"`)}${writeFunctionsIn(`"${name}"`, channelOf(name))}`;
+  const [schema, channel] = [`"${name}"`, channelOf(name)];
+  return `${lifeFunctionIn(schema, channel)}${readFunctionsIn(schema)}${writeFunctionsIn(schema, channel)}`;
 }
 
 /** The functions of a renamed schema would work on the tables of the former name, which another store can have. */
@@ -78,7 +79,9 @@ async function followRename(query: Query, settings: string, name: string): Promi
 }
 
 async function look(query: Query, settings: string, name: string): Promise<Found> {
-  const hasAll = PRIVILEGES.map((privilege) => `has_table_privilege(class.oid, '${privilege}')`).join(' AND ');
+  const hasEach = (privileges: readonly string[]) =>
+    privileges.map((privilege) => `has_table_privilege(class.oid, '${privilege}')`).join(' AND ');
+  const hasAll = `CASE relkind WHEN 'S' THEN ${hasEach(OF_SEQUENCE)} ELSE ${hasEach(PRIVILEGES)} END`;
   const rows = await query(`${settings}; SELECT json_build_object(
       'major', current_setting('server_version_num')::int / 10000,
       'encoding', current_setting('server_encoding'),
@@ -117,7 +120,11 @@ async function checkTables(query: Query, settings: string, name: string, found: 
   const { mayUse, role, tables } = found;
   const schema = `"${name}"`;
   if (mayUse !== true || Object.values(tables ?? {}).includes(false)) {
-    const grants = `GRANT USAGE ON SCHEMA ${schema} TO ${role}; GRANT ${PRIVILEGES.join(', ')} ON ALL TABLES IN SCHEMA ${schema} TO ${role}`;
+    const grants = [
+      `GRANT USAGE ON SCHEMA ${schema} TO ${role}`,
+      `GRANT ${PRIVILEGES.join(', ')} ON ALL TABLES IN SCHEMA ${schema} TO ${role}`,
+      `GRANT ${OF_SEQUENCE.join(', ')} ON ALL SEQUENCES IN SCHEMA ${schema} TO ${role}`,
+    ].join('; ');
     refuse(`the role ${role} lacks privileges on the store in the schema ${show(name)}: run ${grants}`);
   }
   const rows = await query(`${settings}; SELECT version AS result, state IS NULL FROM ${schema}.ready_store`).catch(

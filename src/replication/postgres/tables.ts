@@ -2,7 +2,8 @@
 
 export const VERSION = 1;
 
-export const TABLES = ['ready_store', 'topics', 'topic_records', 'logs', 'runs', 'log_ends', 'lives', 'nodes'] as const;
+/** With the view and the sequence. */
+export const TABLES = ['ready_store', 'topics', 'topic_records', 'logs', 'runs', 'log_ends', 'life', 'nodes'] as const;
 
 export function tablesIn(schema: string): string {
   return `
@@ -63,7 +64,7 @@ export function tablesIn(schema: string): string {
       SELECT last, own_batches, own_bytes FROM ${schema}.runs WHERE log_id = id AND last > starts_after ORDER BY last DESC LIMIT 1
     ) AS last_run ON true;
 
-  -- A crash and a promotion empty an unlogged table.
-  CREATE UNLOGGED TABLE ${schema}.lives (place text PRIMARY KEY, life uuid NOT NULL DEFAULT gen_random_uuid());
+  -- A crash and a promotion reset an unlogged sequence. Unlike a row, its value needs no commit, so no transaction waits for another.
+  CREATE UNLOGGED SEQUENCE ${schema}.life;
   CREATE UNLOGGED TABLE ${schema}.nodes (id text PRIMARY KEY, name text NOT NULL, expires_at timestamptz NOT NULL);`;
 }

@@ -59,7 +59,7 @@ export interface Run {
 export interface RunsPage {
   readonly runs: readonly Run[];
   readonly deletedUpTo: number | null;
-  /** Null if the log goes on after these runs. */
+  /** Null unless the log is known to end with these runs. */
   readonly headAtEnd: TopicHead | null;
 }
 

@@ -52,6 +52,7 @@ const run = (restore: () => Promise<unknown>) => restore();
 it.each<[string, (url: string) => Promise<unknown>]>([
   ['pg_restore --clean', (url) => server.dump(databaseOf(url)).then(run)],
   ['a restore into truncated tables', (url) => backUpTables(url, 'isthmus').then(run)],
+  ['the statement of the manual', (url) => query(url, 'ALTER SEQUENCE isthmus.life RESTART')],
   ['a crash of the server', () => server.crashAndRestart()],
   ['a crash of one connection, from which the server recovers', crashOneConnection],
   ['a start from a base backup', () => server.backUp().then(run)],
@@ -106,18 +107,36 @@ it('the life stays through a vacuum, and for a connection in another time zone',
   expect(await write(url)).toBe(life);
 });
 
-it('processes that find a restored store at the same time all name one life', async () => {
+it('a write that has waited for a restore has the new life', async () => {
+  const url = await server.createDatabase(newName());
+  const store = await storeAt(url);
+  const before = (await writeTo(store, 'orders', 'before')).life;
+  const [restorer, producer] = [await clientAt(url), await clientAt(url)];
+  await restorer.query('BEGIN; TRUNCATE isthmus.topics, isthmus.logs, isthmus.runs');
+  const appending = producer.query("SELECT isthmus.append('orders', 'after')");
+  await expect.poll(() => query(url, 'SELECT FROM pg_locks WHERE NOT granted'), PATIENCE).toHaveLength(1);
+  await restorer.query('COMMIT');
+  await appending;
+  expect(await storedLives(url)).toEqual([await lifeOf(store)]);
+  expect(await lifeOf(store)).not.toBe(before);
+});
+
+it('processes that find a store after a crash at the same time all name one life', async () => {
   const url = await server.createDatabase(newName());
   const stores = await Promise.all([1, 2, 3, 4].map(() => storeAt(url)));
-  await backUpTables(url, 'isthmus').then(run);
+  await server.crashAndRestart();
   const writes = stores.map((store, i) => writeTo(store, `topic ${i}`, 'order').then(({ life }) => life));
   const lives = await Promise.all([...writes, ...stores.map(lifeOf)]);
   expect([...new Set(lives)]).toEqual([expect.any(String)]);
 });
 
-it('an open transaction that has made the first write of a new store holds up no other topic', async () => {
+it.each<[string, () => unknown]>([
+  ['of a new store', () => undefined],
+  ['after a crash', () => server.crashAndRestart()],
+])('an open transaction that has made the first write %s holds up no other topic', async (_, event) => {
   const url = await server.createDatabase(newName());
   const store = await storeAt(url);
+  await event();
   const client = await clientAt(url);
   await client.query("BEGIN; SELECT isthmus.append('orders', 'late')");
   const { life } = await writeTo(store, 'mail', 'early');
