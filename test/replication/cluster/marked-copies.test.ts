@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { formatRequest, type LoadedJob, parseResponse } from '../../../src/replication/cluster/wire/index.js';
 import { type ClusterStore, createReceiver } from '../../../src/replication/index.js';
 import { copiesOf, storeJob } from './jobs.js';
+import { topicsOn } from './loads.js';
 import { MemoryStore } from './memory-store.js';
+import { hang } from './operator-stage.js';
+import { newStage } from './stage.js';
 
 const now = () => 5_000;
 
@@ -54,4 +57,31 @@ describe('the first copies of a source segment', () => {
       expect(store.calls.has('read')).toBe(false);
     },
   );
+});
+
+describe('the first copies of many topics', () => {
+  /** West has the topics already, so its only transactions are those for the copies. */
+  async function startWith(before: (call: string, topic: string | undefined) => unknown) {
+    const { east, west, time, pass } = newStage(['east', 'west']);
+    const names = topicsOn(east, 8);
+    topicsOn(west, 8);
+    east.start();
+    west.start();
+    await pass(5_000);
+    west.store.before = async (call, topic) => void (await Promise.all([time.wait(5), before(call, topic)]));
+    west.store.calls.clear();
+    for (const name of names) east.produce(name, 'first');
+    await pass(700);
+    return { west, copied: names.filter((name) => west.store.data(name).length > 0) };
+  }
+
+  it('are checked once', async () => {
+    const { west, copied } = await startWith(() => undefined);
+    expect([copied.length, west.store.calls.get('lastPosition')]).toEqual([8, 1]);
+  });
+
+  it('do not wait for a first topic that hangs', async () => {
+    const { copied } = await startWith((call, topic) => call === 'transaction' && topic === 'topic 0' && hang());
+    expect(copied).toHaveLength(7);
+  });
 });

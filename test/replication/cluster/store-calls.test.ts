@@ -66,6 +66,26 @@ describe('received copies', () => {
   it('are read once, however many peers their receiver has', async () => {
     expect(await receiverReads(5)).toBeLessThanOrEqual((await receiverReads(1)) + 2);
   });
+
+  it('are read in large pages by a receiver whose store leaves out their data', async () => {
+    const { east, west, pass } = newStage(['east', 'west'], { namesChanges: true });
+    const topicOf = west.store.topic.bind(west.store);
+    west.store.topic = (name) => ({
+      ...topicOf(name),
+      async read(segmentId, after, limit) {
+        const result = await topicOf(name).read(segmentId, after, limit);
+        const batches = result.batches.map((batch) => (limit.ignoresCopyData ? { ...batch, data: '' } : batch));
+        return { ...result, batches };
+      },
+    });
+    east.create('orders');
+    for (let i = 0; i < 5_000; i++) east.produce('orders', `order ${i}`);
+    east.start();
+    west.start();
+    await pass(4 * SECOND);
+    expect(west.store.data('orders')).toHaveLength(5_000);
+    expect(west.store.calls.get('read')).toBeLessThanOrEqual(20);
+  });
 });
 
 it('1,000 waits for one burst of writes make at most 32 reads at a time', async () => {

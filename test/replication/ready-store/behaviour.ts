@@ -200,6 +200,15 @@ function testReads(open: OpenStore): void {
     expect(batches.map(({ data }) => textOf(data))).toEqual(['first']);
   });
 
+  it('a read has the facts exactly if no batch follows, also when it has reached its limit', async () => {
+    const store = await open();
+    for (const text of ['first', 'second']) await writeTo(store, 'orders', text);
+    const topic = store.topic('orders');
+    const factsAfter = async (maxBatches: number) =>
+      (await topic.read(0, undefined, { maxBatches, maxBytes: MIB })).factsAtEnd;
+    expect([await factsAfter(1), await factsAfter(2)]).toEqual([undefined, await topic.facts()]);
+  });
+
   it('a read that ignores the data of copies has the same positions, and the data of the local batches', async () => {
     const store = await open();
     await writeTo(store, 'orders', 'own');
