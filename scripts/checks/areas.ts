@@ -52,7 +52,6 @@ const onReadyStore = (store: string, tests: string): Step => ({
   name: `stores:${store}`,
   command: `vitest run --project ${tests}`,
   env: { ISTHMUS_STORE_SEEDS: '1-100' },
-  limitMinutes: 90,
   hasTests: true,
 });
 

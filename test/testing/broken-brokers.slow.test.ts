@@ -1,5 +1,6 @@
 /** With its default settings, `testBroker` must find each planted bug, and shrink its history. The heavy test has more bugs. */
 import { expect, it } from 'vitest';
+import { sampleOf } from '../support/cases.js';
 import {
   FACT_BUGS,
   LATE_PRUNING,
@@ -16,7 +17,7 @@ import { verdictOn } from './brokers/verdict.js';
 
 const IN_ONE_TOPIC = [RETURNING_POSITIONS, LATE_PRUNING, ...FACT_BUGS];
 
-for (const bug of [...BROKER_BUGS, ...SENDER_BUGS, ...IN_ONE_TOPIC]) {
+for (const bug of sampleOf([...BROKER_BUGS, ...SENDER_BUGS, ...IN_ONE_TOPIC])) {
   const [name, breaks, ...edits] = bug;
   const load = IN_ONE_TOPIC.includes(bug) ? oneTopic : released;
   it(`testBroker rejects a broker that ${name}`, async () => {

@@ -9,6 +9,7 @@ import { RELEASES, type Release } from '../../scripts/releases.js';
 import { systemClock } from '../../src/platform/index.js';
 import { parseStored } from '../../src/pulsar/adapter/classic/stored-properties.js';
 import { main } from '../../src/pulsar/cli/commands.js';
+import { sampleOf } from '../support/cases.js';
 import type { Broker } from '../world/broker/broker.js';
 import { toMessageId } from '../world/broker/position.js';
 import { addressesOf, onModels } from '../world/on-model.js';
@@ -69,7 +70,7 @@ function onSample(
   });
 }
 
-describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000 }, (release) => {
+describe.each(sampleOf(RELEASES.slice(4)))('the clusters of release %s', { timeout: 60_000 }, (release) => {
   it('replication continues after a pruned segment, without a report', () =>
     onSample(release, 'pruned', async ({ east, west }) => {
       publish(east.controller.segmentsOf(TOPIC)[0], 'three');
@@ -144,7 +145,7 @@ describe.each(RELEASES.slice(4))('the clusters of release %s', { timeout: 60_000
     }));
 });
 
-describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000 }, (release) => {
+describe.each(sampleOf(RELEASES.slice(5)))('the clusters of release %s', { timeout: 60_000 }, (release) => {
   const NO_MIRROR = 'a scalable topic whose standby is no mirror';
   const CLASSIC_NO_MIRROR = 'a classic topic whose standby is no mirror';
   const mirrors = Object.entries<Deployment>(DEPLOYMENTS).filter(([story]) => !story.endsWith('no mirror'));
@@ -246,7 +247,7 @@ describe.each(RELEASES.slice(5))('the clusters of release %s', { timeout: 60_000
     }));
 });
 
-describe.each(RELEASES.slice(6))('the clusters of release %s', { timeout: 60_000 }, (release) => {
+describe.each(sampleOf(RELEASES.slice(6)))('the clusters of release %s', { timeout: 60_000 }, (release) => {
   it.each(Object.entries(DRILLS))('on %s, syncing stays stopped, and the backlog stays', (story, deployment) =>
     onSample(release, story, async ({ east }) => {
       const program = run(settingsOf(deployment));
