@@ -184,9 +184,8 @@ it.each([
         return sent.filter((value) => !got.includes(value)).map((value) => `${stream} ${value}`);
       });
     }
-    // A segment without traffic is healed at the next idle check.
-    await until(async () => (await missing()).length === 0).catch(() => undefined);
-    expect(await missing()).toEqual([]);
+    // A segment without traffic is healed at the next idle check. Each look reads all rows, and stops both brokers meanwhile.
+    await expect.poll(missing, { interval: 1_000, timeout: 60_000 }).toEqual([]);
     expect((await storedOn(west.redis.call)).size).toBe(2 * KEYS.length);
     for (const { codes } of [east, west])
       expect([...codes]).toEqual(expect.arrayContaining(['restored', 'sourceRestored']));
