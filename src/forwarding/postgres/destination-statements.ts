@@ -3,6 +3,7 @@
  * outlives its transaction, so that a pooler can change the backend between transactions.
  */
 import { randomBytes } from 'node:crypto';
+import { DURABLE } from '../../platform/postgres/index.js';
 import { hashKey } from '../core/index.js';
 import { GUARD } from './failures.js';
 import type { Settings } from './options.js';
@@ -92,7 +93,7 @@ export class DestinationStatements {
   swap(changes: readonly Change[]): string {
     const rows = changes.map(({ source, state, seenAtMs }) => ({ source, state, ms: seenAtMs }));
     const expected = Object.fromEntries(changes.map(({ source, before }) => [source, before]));
-    return `SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off';
+    return `SELECT ${DURABLE};
       DECLARE ${GUARD} CURSOR WITH HOLD FOR SELECT current_setting('${GUARD}');
       INSERT INTO ${this.table} AS stored (name, source, version, state, seen_at_ms)
       SELECT ${this.#name}, source, ${VERSION}, state, ms

@@ -19,6 +19,9 @@ export interface Reached {
   readonly isStandby: boolean;
 }
 
+/** An expression that makes the commit wait for the disk, and keeps a stricter setting. */
+export const DURABLE = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`;
+
 /** The host may have changed the parsers of `pg`, so all columns are read as text. */
 export const AS_TEXT = { getTypeParser: () => String } as pg.CustomTypesConfig;
 

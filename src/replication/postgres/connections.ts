@@ -1,7 +1,15 @@
 /** Borrows the connections of the host's pool, and leaves their sessions as they are. No statement waits longer on the server than its caller. */
 import { EventEmitter } from 'node:events';
 import type pg from 'pg';
-import { AS_TEXT, type ClientPool, close, ignoreError, orTimedOut, primaryOf } from '../../platform/postgres/index.js';
+import {
+  AS_TEXT,
+  type ClientPool,
+  close,
+  DURABLE,
+  ignoreError,
+  orTimedOut,
+  primaryOf,
+} from '../../platform/postgres/index.js';
 
 /** The server ends a wait first. The limit in this process is for a server that does not respond at all. */
 const GRACE_MS = 1_000;
@@ -95,9 +103,6 @@ export class PoolConnections implements Session {
     return orTimedOut(call, this.timeoutMs + GRACE_MS, message);
   }
 }
-
-/** An expression that makes the commit wait for the disk, and keeps a stricter setting. */
-export const DURABLE = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`;
 
 export function queryOn(client: pg.ClientBase): Query {
   return async (text, values = []) => {

@@ -1,6 +1,7 @@
 /** Calls the functions of the schema. */
+import { DURABLE } from '../../platform/postgres/index.js';
 import type { Append, AppendResult, HeadResult, LogEnd, Part, RunsBacklog, Statements } from '../ready-store/index.js';
-import { DURABLE, type Query, resultOf, type Session, type Value } from './connections.js';
+import { type Query, resultOf, type Session, type Value } from './connections.js';
 import { readPages } from './pages.js';
 
 /** What all statements of one store share. */

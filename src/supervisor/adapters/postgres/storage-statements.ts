@@ -1,4 +1,5 @@
 /** The SQL of the storage, for one schema. */
+import { DURABLE } from '../../../platform/postgres/index.js';
 import type { ReadLimits, StorageChange } from '../../ports/index.js';
 
 /** One statement inserts entries of about this many bytes. A larger change takes several. */
@@ -69,7 +70,7 @@ export class StorageStatements {
     return `BEGIN ISOLATION LEVEL READ COMMITTED;
       SET LOCAL idle_in_transaction_session_timeout = ${Math.floor(this.timeoutMs / 3)};
       ${this.settings};
-      SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off';
+      SELECT ${DURABLE};
       ${this.lock(keys, waits)};
       ${this.select(keys)}`;
   }
