@@ -52,6 +52,7 @@ export type {
   Receiver,
   ReceiverOptions,
   ReplicateClusterOptions,
+  TopicRule,
 } from './cluster/options.js';
 export type {
   BlockedBatch,

@@ -120,7 +120,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'a start after the deleted history excludes a batch that exists',
-    'peers/bounds.ts',
+    'topics/bounds.ts',
     'const upTo = isPrefix ?',
     'const upTo = true ?',
     'starting-point',

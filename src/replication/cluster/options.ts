@@ -34,6 +34,9 @@ export interface Receiver<Data> extends Receive<Data> {
   status(): ReceiverStatus;
 }
 
+/** Says whether a peer gets the topic of this name. It must be quick, because it is asked about each topic every five seconds. */
+export type TopicRule = (name: string) => boolean;
+
 /** Another cluster, to which this cluster sends the messages of its own producers. */
 export interface Peer<Data> {
   /** Carries a request to the peer's `receive`, and returns the response. It may lose, repeat and reorder requests. Give it a timeout. */
@@ -42,6 +45,11 @@ export interface Peer<Data> {
   readonly startAt?: 'earliest' | 'latest' | undefined;
   /** Limits the bytes of the batches on this link. Default: no limit. */
   readonly maxBytesPerSecond?: number | undefined;
+  /**
+   * The topics that this peer gets. It learns not even the name of any other topic. `addPeer` changes the rule. Once a peer has had a
+   * rule, a process that is given none sends it nothing. Default: all topics.
+   */
+  readonly topics?: TopicRule | undefined;
 }
 
 /** Returns the time in milliseconds since 1970, like `Date.now`. */

@@ -32,6 +32,7 @@ const PEER_FIELDS = {
   send: REQUIRED,
   startAt: (value) => value === 'earliest' || value === 'latest',
   maxBytesPerSecond: isData,
+  topics: (value) => typeof value === 'function',
 } satisfies KnownFields<Peer<unknown>>;
 
 const CAPS_FIELDS = { maxSegments: isData, maxEntryBucketsPerSegment: isData } satisfies KnownFields<Caps>;
@@ -90,6 +91,13 @@ export function checkPeer<Data>(name: string, peer: Peer<Data>, cluster: string)
     refuseArgument(`${label}.startAt`, startAt, '"earliest" or "latest"');
   }
   if (maxBytesPerSecond !== undefined) checkInteger(`${label}.maxBytesPerSecond`, maxBytesPerSecond, 1);
+  if (peer.topics !== undefined && typeof peer.topics !== 'function') {
+    refuseArgument(
+      `${label}.topics`,
+      peer.topics,
+      'a function that takes the name of a topic, and returns true or false',
+    );
+  }
 }
 
 export function checkReceiver<Data>(store: ClusterStore<Data>, options: ReceiverOptions): void {

@@ -6,9 +6,9 @@ import {
   type SourcePosition,
 } from '../../../modules/entry/index.js';
 import { checkVersion, refuseArgument } from '../../../modules/errors.js';
-import { SCAN_LIMIT } from '../peers/index.js';
 import { inTransaction, layoutOf, readFacts, readRecord, segmentPrefix } from '../records.js';
 import type { ClusterStore, TopicFacts, TopicId, TopicReads } from '../store.js';
+import { SCAN_LIMIT } from '../topics/index.js';
 import { readNext } from '../topics/looks.js';
 
 const VERSION = 1;

@@ -6,8 +6,10 @@ import { TICK_MS } from '../../../modules/tasks/index.js';
 import type { ClusterClock } from '../clock.js';
 import { RECHECK_MS } from '../intervals.js';
 import type { PeerLink } from '../link/index.js';
+import type { TopicRule } from '../options.js';
 import { inTransaction, readFacts } from '../records.js';
 import type { ClusterStore, TopicId } from '../store.js';
+import { admits } from '../topic-rule.js';
 import type { Listed, ListJob } from '../wire/index.js';
 import { digestOf } from './digest.js';
 import { readGenerations } from './listing.js';
@@ -19,6 +21,7 @@ const RETRY_MS = 10_000;
 interface LinkedPeer {
   readonly name: string;
   readonly isRunning: boolean;
+  readonly rule: TopicRule | undefined;
   readonly link: Pick<PeerLink<unknown>, 'listGenerations'>;
 }
 
@@ -99,7 +102,7 @@ export class Learner<Data> {
   /** The peer sends no names if both lists are unchanged. After a change of this cluster's list, it sends none if both are equal. */
   async #compare(peer: LinkedPeer, own: OwnList): Promise<Comparison> {
     const last = this.#compared.get(peer);
-    const ifEqual = { ownDigest: own.digest, peerDigest: own.digest, higher: [] };
+    const ifEqual = { ownDigest: own.digest, peerDigest: digestFor(peer, own), higher: [] };
     const expected = last?.ownDigest === own.digest && last.peerDigest !== undefined ? last : ifEqual;
     let page = await pageOf(peer, { unless: expected.peerDigest });
     if (page.digest === expected.peerDigest) return expected;
@@ -135,6 +138,11 @@ export class Learner<Data> {
     if ('cause' in outcome) throw outcome.cause;
     return outcome.value;
   }
+}
+
+/** A digest of all names would let the peer test its guess of an excluded name. */
+function digestFor({ rule }: LinkedPeer, own: OwnList): string {
+  return rule === undefined ? own.digest : digestOf(own.topics.filter(({ name }) => admits(rule, name)));
 }
 
 async function pageOf({ link }: LinkedPeer, page: Omit<ListJob, 'kind'>): Promise<Listed> {

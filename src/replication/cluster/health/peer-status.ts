@@ -10,10 +10,10 @@ export function peerStatus({ member, sender }: PeerFacts, convergence: Convergen
   return { ...shown, peer: name, skippedBatches, losses, convergence };
 }
 
-function withoutSender({ name, isGiven }: Membership): SenderStatus {
+function withoutSender({ name, isGiven, lacksRule }: Membership): SenderStatus {
   return {
     peer: name,
-    state: isGiven ? 'starting' : 'absent',
+    state: isGiven && !lacksRule ? 'starting' : 'absent',
     failure: undefined,
     lagMs: undefined,
     knownLagMs: 0,

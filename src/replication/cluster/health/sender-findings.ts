@@ -26,7 +26,7 @@ export function* ofSender(peer: string, sender: SenderStatus, { openTopics }: Me
     yield fault(`The peer ${peer} cannot take ${countOf(topics.waiting)}${detail(waitingExample)} ${remedy}`);
   }
   if (failing.count > 0) {
-    const remedy = 'They are retried. The reports name the store that fails.';
+    const remedy = 'They are retried. The reports name the store or the rule that fails.';
     yield fault(`Calls fail for ${countOf(failing.count)} and the peer ${peer}${detail(failing.example)} ${remedy}`);
   }
   const paused = topics.paused - openTopics.length;

@@ -29,8 +29,8 @@ export interface Surroundings {
   readonly options: LayoutsOptions;
   readonly calls: StoreCalls;
   readonly exchanges: Exchanges;
-  /** All stored peers, also those that are absent or paused. */
-  peers(): readonly string[];
+  /** The stored peers whose rules do not exclude the topic, also those that are absent or paused. */
+  peers(topic: string): readonly string[];
   /** Resolves once the peers are known. Until then, a merge would wait for no peer. */
   readonly ready: Promise<void>;
   onEnd(name: string): void;
@@ -181,7 +181,7 @@ export class Controller implements TermOwner {
     const stored = await this.shared.calls.read(this.name, readStored);
     if (term === undefined) return stored !== undefined && hasMarks(stored.coldMarks) ? this.#beginTerm() : undefined;
     if (stored === undefined || !term.continuesWith(stored)) return this.#beginTerm();
-    const members = this.shared.peers();
+    const members = this.shared.peers(this.name);
     const { peers } = term.state;
     if (members.length !== peers.size || !members.every((peer) => peers.has(peer))) {
       await term.handle({ type: 'members', members });
@@ -200,7 +200,7 @@ export class Controller implements TermOwner {
       this.#running = undefined;
       return undefined;
     }
-    const peers = this.shared.peers();
+    const peers = this.shared.peers(this.name);
     const term = new Term(options, calls, this, this.name, stored, peers);
     const isSameTopic = before?.term.topic.generation === stored.generation;
     this.#running = {
@@ -289,7 +289,11 @@ export class Controller implements TermOwner {
     this.#turns--;
     if (this.#running !== undefined) {
       const { term, differences } = this.#running;
-      differences.compare(shapeOf(term.state.layout), this.shared.peers(), this.shared.options.clock.elapsedMs);
+      differences.compare(
+        shapeOf(term.state.layout),
+        this.shared.peers(this.name),
+        this.shared.options.clock.elapsedMs,
+      );
       this.#wasUsed ||= this.#hasWork;
     } else if (this.#turns === 0 && !this.#isRetryDue) {
       this.shared.onEnd(this.name);

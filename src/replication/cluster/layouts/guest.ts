@@ -25,7 +25,7 @@ export async function answerAsGuest(
   if (stored === 'missing' || stored.generation !== generation) throw new Error('the topic has been deleted meanwhile');
   // After a restore, the peer would ignore a lower term than it knows.
   const number = Math.max(stored.term, state.receiverTerm ?? 0);
-  const term = new Term(options, calls, NOBODY, name, { ...stored, term: number }, peers());
+  const term = new Term(options, calls, NOBODY, name, { ...stored, term: number }, peers(name));
   await term.begin();
   return { topic: name, ...(await term.handle({ type: 'pushed', requestId: 0, from, state })) };
 }

@@ -11,7 +11,7 @@ import type { IsConsumed } from '../replication.js';
 import type { TopicId } from '../store.js';
 import type { Described } from '../wire/index.js';
 import { Controller, type Surroundings } from './controller.js';
-import { Exchanges } from './exchanges.js';
+import { Exchanges, fixedLayout } from './exchanges.js';
 import { answerAsGuest } from './guest.js';
 import type { LayoutsOptions } from './options.js';
 import { prune } from './prune.js';
@@ -30,7 +30,7 @@ export class Layouts {
       options,
       calls: storeCallsOf(options),
       exchanges: new Exchanges(options),
-      peers: () => this.#peers,
+      peers: (topic) => this.#peers.filter((peer) => !options.isExcluded(peer, topic)),
       ready: this.#peersKnown.promise,
       onEnd: (name) => this.#controllers.delete(name),
     };
@@ -55,6 +55,12 @@ export class Layouts {
     this.#controllers.get(topic.name)?.forget(topic);
   }
 
+  /** A peer that has excluded this cluster has called its layout fixed. Two clusters that both remember that would never converge. */
+  onAdmissionChanged({ name }: TopicId, peer: string): void {
+    this.#shared.exchanges.setFixed(name, peer, false);
+    this.#controllers.get(name)?.check();
+  }
+
   /** `layout` is the stored layout of the topic, as last read. */
   onDescribed({ name, generation }: TopicId, layout: Layout | undefined, peer: string, described: Described): void {
     const { exchanges } = this.#shared;
@@ -66,7 +72,9 @@ export class Layouts {
   }
 
   onExchange(topic: TopicId, state: PeerState, from: string): Promise<ExchangeResult> {
-    const { clock, isOwn } = this.options;
+    const { clock, isOwn, isExcluded } = this.options;
+    // The sender then stops asking, and its merges do not wait for this cluster.
+    if (isExcluded(from, topic.name)) return Promise.resolve(fixedLayout(topic.name));
     if (!isOwn(topic.name)) return clock.untilEnd(answerAsGuest(this.#shared, topic, state, from));
     return clock.untilEnd(this.#controllerOf(topic.name).answer(topic, state, from));
   }

@@ -32,7 +32,9 @@ export interface LayoutsOptions {
   readonly caps: Caps;
   readonly now: Now;
   readonly clock: LayoutsClock;
-  /** Returns undefined for an absent peer. */
+  /** False while the rule of the peer is unknown, because a merge must then wait for that peer. */
+  isExcluded(peer: string, topic: string): boolean;
+  /** Returns undefined for an absent peer, and unless the rule of the peer admits the topic. */
   exchange(peer: string, topic: TopicId, state: PeerState): Promise<Exchanged | Refusal | Failed> | undefined;
   /** True if no peer needs this sealed segment. */
   isDrained(topic: TopicId, segment: Segment): boolean;

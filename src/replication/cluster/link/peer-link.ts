@@ -102,6 +102,13 @@ export class PeerLink<Data> {
     this.#gate.setMode('running');
   }
 
+  /** Fails the waiting checks and exchanges of a topic. A request under way may still take effect. */
+  withdraw(topic: string): void {
+    for (const work of this.#open) {
+      if (work instanceof SmallWork && 'topic' in work.job && work.job.topic === topic) work.fail(WITHDRAWN);
+    }
+  }
+
   /** Fails all jobs, also those that come later. */
   close(): void {
     this.#gate.setMode('closed');

@@ -56,7 +56,7 @@ export class SmallWork<Data, Result> implements Work<Data> {
 
   constructor(
     readonly flow: Flow,
-    private readonly job: Job,
+    readonly job: Job,
     private readonly onDone: (answer: Result) => void,
   ) {
     this.number = flow.jobCount++;

@@ -7,8 +7,14 @@ import type { Segment } from '../../../modules/layout/index.js';
 import type { Outcome } from '../../../modules/tasks/index.js';
 import { inTransaction, layoutOf, ONE_BATCH, readFacts, readSegment } from '../records.js';
 import type { ClusterStore, TopicFacts, TopicReads } from '../store.js';
-import { hasProgress, hasSegment, loadProgress, type ProgressOwner, storeStart } from '../topics/index.js';
-import { deletedHistoryOf } from './bounds.js';
+import {
+  deletedHistoryOf,
+  hasProgress,
+  hasSegment,
+  loadProgress,
+  type ProgressOwner,
+  storeStart,
+} from '../topics/index.js';
 import type { PeersContext } from './context.js';
 import type { KeptStarts } from './kept-starts.js';
 

@@ -1,10 +1,11 @@
 /** A peer whose transport this process has. It is sent to only while the stored state allows that. */
 
 import { IsthmusError, show } from '../../../modules/errors.js';
-import type { Peer } from '../options.js';
+import type { Peer, TopicRule } from '../options.js';
 import type { SenderControls } from '../topics/index.js';
 import type { PeersContext, Senders } from './context.js';
 import { Joining } from './joining.js';
+import { describeMissingRule } from './missing-rule.js';
 import { memberOf } from './state.js';
 import type { StateRecord } from './state-record.js';
 import { owedAfter } from './undone-join.js';
@@ -18,6 +19,7 @@ interface Sending {
 export class GivenPeer<Data> {
   readonly joining: Joining<Data>;
   #sending: Sending | undefined;
+  #rule: TopicRule | undefined;
   /** Since when the peer has had no sender. */
   #waitsSinceMs: number;
   /** As of the end of the last sender. */
@@ -32,12 +34,22 @@ export class GivenPeer<Data> {
     private peer: Peer<Data>,
     onReadiness: () => void,
   ) {
+    this.#rule = peer.topics;
     this.#waitsSinceMs = context.clock.elapsedMs;
     this.joining = new Joining(context, record, senders, name, onReadiness);
   }
 
   get isSending(): boolean {
     return this.#sending !== undefined;
+  }
+
+  get rule(): TopicRule | undefined {
+    return this.#rule;
+  }
+
+  /** True if only an earlier process, or another node, has been given a rule. */
+  get lacksRule(): boolean {
+    return this.#rule === undefined && this.record.state?.peersWithRule.includes(this.name) === true;
   }
 
   /** True if another process has removed the peer. */
@@ -51,6 +63,12 @@ export class GivenPeer<Data> {
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
 
+  /** It takes effect at once. */
+  replaceRule(rule: TopicRule): void {
+    this.#rule = rule;
+    this.#sending?.sender.setRule(rule);
+  }
+
   /** The next `followState` starts a link with the new transport. */
   replaceTransport(peer: Peer<Data>): void {
     if (peer.send === this.peer.send && peer.maxBytesPerSecond === this.peer.maxBytesPerSecond) return;
@@ -61,7 +79,8 @@ export class GivenPeer<Data> {
   /** Starts, pauses, resumes or stops the sending, as the stored state says. */
   followState(): void {
     const member = memberOf(this.record.state, this.name);
-    if (member === undefined || !this.joining.isReady) return this.#stop();
+    if (this.lacksRule) this.#rejectWaiters(describeMissingRule(this.name));
+    if (member === undefined || !this.joining.isReady || this.lacksRule) return this.#stop();
     this.#sending ??= this.#start();
     const { openTopics } = this.joining;
     applyPauses(this.#sending, member.isPaused, new Set([...member.pausedTopics, ...openTopics]));
@@ -71,8 +90,12 @@ export class GivenPeer<Data> {
   close(): void {
     this.joining.cancel();
     this.#stop();
-    const error = new IsthmusError('invalidOperation', `the peer ${show(this.name)} was removed before it had joined`);
-    for (const { reject } of this.#waiters.splice(0)) reject(error);
+    this.#rejectWaiters(`${show(this.name)} was removed before it had joined`);
+  }
+
+  #rejectWaiters(problem: string): void {
+    for (const { reject } of this.#waiters.splice(0))
+      reject(new IsthmusError('invalidOperation', `the peer ${problem}`));
   }
 
   #start(): Sending {
@@ -93,6 +116,8 @@ export class GivenPeer<Data> {
     const sender = this.senders.join(this.name, {
       send: this.joining.excludesBatches ? guardedSend : (request) => peer.send(request),
       maxBytesPerSecond: peer.maxBytesPerSecond,
+      topics: this.#rule,
+      isJoining: (topic) => this.joining.openTopics.includes(topic),
       waitsSinceMs: this.#waitsSinceMs,
       seenAtMs: this.#seenAtMs,
       greeting: this.joining.greeting,

@@ -1,12 +1,14 @@
 /** The peers of a cluster, and the operations on them. Each operation is stored first, and the senders then follow the stored state. */
 import { checkObject, refuseArgument } from '../../../modules/errors.js';
 import { REFRESH_MS } from '../intervals.js';
-import type { Peer } from '../options.js';
+import type { Peer, TopicRule } from '../options.js';
 import type { BlockedBatch } from '../peer-status.js';
 import { checkPeer } from '../settings.js';
 import type { PeersContext, Senders } from './context.js';
 import { GivenPeer } from './given-peer.js';
+import { ruleWithout } from './missing-rule.js';
 import {
+  type ClusterState,
   isRemoved,
   MAX_NAMES,
   memberOf,
@@ -15,6 +17,7 @@ import {
   withMember,
   withoutPeer,
   withPause,
+  withRules,
   withSender,
 } from './state.js';
 import { StateRecord } from './state-record.js';
@@ -23,6 +26,7 @@ import { StateRecord } from './state-record.js';
 export interface Membership {
   readonly name: string;
   readonly isGiven: boolean;
+  readonly lacksRule: boolean;
   readonly joinFailure: string | undefined;
   /** The topics that the sender has paused because they have no start yet. */
   readonly openTopics: readonly string[];
@@ -73,10 +77,20 @@ export class Peers<Data> {
     for (const [name, peer] of entries) this.#give(name, peer);
     clock.start(async () => {
       for (;;) {
-        await this.#record.refresh();
+        await this.#storeRules();
         await clock.sleep(REFRESH_MS);
       }
     });
+  }
+
+  /** It is undefined until it is loaded. */
+  get state(): ClusterState | undefined {
+    return this.#record.state;
+  }
+
+  /** Returns undefined if this cluster gets all topics, or if the state is not loaded and this process has no rule for it. */
+  ruleOf(name: string): TopicRule | undefined {
+    return this.#given.get(name)?.rule ?? ruleWithout(this.#record.state, name);
   }
 
   /** The stored and the given peers. It is undefined while the stored ones are unknown. */
@@ -117,10 +131,13 @@ export class Peers<Data> {
   async add(name: string, peer: Peer<Data>): Promise<void> {
     checkPeer(name, peer, this.context.settings.cluster);
     const given = this.#given.get(name) ?? this.#give(name, peer);
+    // A call that only replaces the transport must not admit the excluded topics.
+    if (peer.topics !== undefined) given.replaceRule(peer.topics);
     given.replaceTransport(peer);
+    const stored = peer.topics === undefined ? undefined : this.#storeRules();
     const joined = given.untilJoined();
     this.#followState();
-    await this.context.clock.untilEnd(joined);
+    await this.context.clock.untilEnd(Promise.all([joined, stored]));
   }
 
   /** The sending stops at once. The peer is absent until its removal is stored. */
@@ -155,7 +172,8 @@ export class Peers<Data> {
       const lossAtMs = this.#lastLossAtMs.get(name);
       const sinceLossMs = lossAtMs === undefined ? undefined : this.context.clock.nowMs - lossAtMs;
       const { failure: joinFailure, openTopics = [] } = given?.joining ?? {};
-      return { name, isGiven: given !== undefined, joinFailure, openTopics, skippedBatches, losses, sinceLossMs };
+      const [isGiven, lacksRule] = [given !== undefined, given?.lacksRule === true];
+      return { name, isGiven, lacksRule, joinFailure, openTopics, skippedBatches, losses, sinceLossMs };
     });
     const removedPeers = state?.formerPeers.filter((name) => isRemoved(state, name)) ?? [];
     return { isLoaded: state !== undefined, failure, peers, removedPeers };
@@ -164,6 +182,12 @@ export class Peers<Data> {
   #knownNames(): string[] {
     const stored = this.#record.state?.peers.map(({ name }) => name) ?? [];
     return [...new Set([...stored, ...this.#given.keys()])];
+  }
+
+  /** Reads the record again, and stores which peers have a rule. Other processes learn from it that they must not guess. */
+  #storeRules(): Promise<unknown> {
+    const names = [...this.#given].filter(([, { rule }]) => rule !== undefined).map(([name]) => name);
+    return this.#record.update((state) => withRules(state, names));
   }
 
   #count(name: string, count: 'skippedBatches' | 'losses'): Promise<unknown> {

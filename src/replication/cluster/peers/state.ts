@@ -49,12 +49,23 @@ export interface ClusterState {
   /** The names that were removed, and have not joined again. */
   readonly formerPeers: readonly string[];
   readonly otherSenders: readonly OtherSender[];
+  /** The names that have been given with `topics`. A name stays after its removal, because its cluster can still send requests. */
+  readonly peersWithRule: readonly string[];
   /** The senders that a process with `createReceiver` has added since the last write of the replication. */
   readonly notes: readonly string[];
 }
 
 export function emptyState(cluster: string): ClusterState {
-  return { cluster, revision: 0, writers: [], peers: [], formerPeers: [], otherSenders: [], notes: [] };
+  return {
+    cluster,
+    revision: 0,
+    writers: [],
+    peers: [],
+    formerPeers: [],
+    otherSenders: [],
+    peersWithRule: [],
+    notes: [],
+  };
 }
 
 /** Makes a state the one that a process writes in the place of `stored`. That process is the last of its writers. */
@@ -129,6 +140,11 @@ function withoutSender(state: ClusterState, name: string): ClusterState {
 
 function isOtherSender(state: ClusterState, name: string): boolean {
   return state.otherSenders.some((one) => one.name === name);
+}
+
+export function withRules(state: ClusterState, names: readonly string[]): ClusterState {
+  const added = names.filter((name) => !state.peersWithRule.includes(name));
+  return added.length === 0 ? state : { ...state, peersWithRule: [...state.peersWithRule, ...added] };
 }
 
 /** Changes nothing if the peer has been removed. */
@@ -224,6 +240,7 @@ export function parseState(text: unknown, cluster: string): ClusterState | undef
     peers: listOf('peers', json.peers).map(parseMember),
     formerPeers: namesOf('formerPeers', json.formerPeers),
     otherSenders: listOf('otherSenders', json.otherSenders ?? []).map(parseSender),
+    peersWithRule: namesOf('peersWithRule', json.peersWithRule ?? []),
     notes: namesOf('notes', json.notes ?? []),
   }));
 }

@@ -1,9 +1,11 @@
 /** Answers the question for the generations of the deleted names. All pages of a round come from one list of the store. */
 import { refuseArgument } from '../../../modules/errors.js';
 import { digestOf, pageAfter, readGenerations, sortedByName } from '../generations/index.js';
-import type { Now } from '../options.js';
+import type { Now, TopicRule } from '../options.js';
 import type { ClusterStore, TopicId } from '../store.js';
+import { admits } from '../topic-rule.js';
 import type { Answer, Listed, ListJob } from '../wire/index.js';
+import { throwWithoutNames } from './disclosure.js';
 import type { TopicTurns } from './topic-turns.js';
 
 /** The last page of a round can have gone to another process. The list of that round must not serve the next round. */
@@ -16,7 +18,7 @@ interface SortedList {
 }
 
 export class GenerationLists<Data> {
-  /** The newest list, until a sender has got its last page. All senders share it. */
+  /** The newest list, until a sender has got its last page. All senders without a rule share it. */
   #kept: SortedList | undefined;
 
   constructor(
@@ -25,10 +27,21 @@ export class GenerationLists<Data> {
     private readonly now: Now,
   ) {}
 
-  async answer(job: ListJob, from: string): Promise<Answer> {
+  async answer(job: ListJob, from: string, readRule: () => Promise<TopicRule | undefined>): Promise<Answer> {
     const { after } = job;
     if (after !== undefined && typeof after !== 'string') refuseArgument('`after` of the job', after, 'a name');
-    return this.turns.run(JSON.stringify([from]), () => this.#page(job));
+    return this.turns.run(JSON.stringify([from]), async () => {
+      const rule = await readRule();
+      return rule === undefined ? this.#page(job) : this.#admittedPage(job, rule);
+    });
+  }
+
+  /** Each page reads the store, because the rule can change between two pages. The digest too covers only the admitted names. */
+  async #admittedPage({ after, unless }: ListJob, rule: TopicRule): Promise<Listed> {
+    const all = await readGenerations(this.store).catch((cause: unknown) => throwWithoutNames(rule, cause));
+    const topics = all.filter(({ name }) => admits(rule, name));
+    const digest = digestOf(topics);
+    return { ...pageAfter(digest === unless ? [] : sortedByName(topics), after), digest };
   }
 
   /** A first page always reads the store, because any process can have deleted a topic. */

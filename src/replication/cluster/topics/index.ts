@@ -1,4 +1,5 @@
 /** The sending side of a cluster: a loop for each topic and peer that has work, and a small record for all others. */
+export { deletedHistoryOf, lastPositionOf, SCAN_LIMIT } from './bounds.js';
 export type { TopicHooks } from './context.js';
 export { FAR_BEHIND_MS } from './lag.js';
 export type { SenderStatus } from './pair-tally.js';

@@ -14,7 +14,7 @@ export type PairState<Data, Message extends MessageHashes> =
   | { readonly type: 'sending'; readonly urgency: Urgency; readonly turn: DirectSend<Data, Message> }
   /** The loop has taken over the records, and only the loop writes the progress. */
   | { readonly type: 'looping'; readonly urgency: Urgency; readonly turn: OpenLoop<Data, Message> }
-  /** The topic is gone, or the peer has left. */
+  /** The topic is gone, the peer has left, or its rule has changed. */
   | { readonly type: 'closed' };
 
 export const PARKED = { type: 'parked' } as const;

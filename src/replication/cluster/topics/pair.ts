@@ -200,6 +200,17 @@ export class Pair<Data, Message extends MessageHashes> {
     this.takeLayout();
   }
 
+  /** Starts a pair that gets no turn until `release`. */
+  startHeld(): void {
+    this.#holds++;
+    this.start(false);
+  }
+
+  release(): void {
+    this.#holds--;
+    this.#queue();
+  }
+
   /** Returns the span that includes each write so far. */
   wake(segmentId?: number): Span {
     const span = this.takeWrite(segmentId);
@@ -343,8 +354,7 @@ export class Pair<Data, Message extends MessageHashes> {
     try {
       return await work();
     } finally {
-      this.#holds--;
-      this.#queue();
+      this.release();
     }
   }
 

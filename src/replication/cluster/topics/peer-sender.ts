@@ -1,11 +1,13 @@
-/** Sends all topics to one peer. */
+/** Sends the topics that its rule admits to one peer. */
 
 import type { SourcePosition } from '../../../modules/entry/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT } from '../../send-queue/internal.js';
+import { REFRESH_MS } from '../intervals.js';
 import { PeerLink } from '../link/index.js';
-import type { Peer } from '../options.js';
+import type { Peer, TopicRule } from '../options.js';
 import type { Greeting } from '../wire/index.js';
+import { Admissions, type PairAge } from './admissions.js';
 import { Backlogs } from './backlogs.js';
 import type { Arrival, Catalog } from './catalog.js';
 import type { ChangePoller } from './change-poller.js';
@@ -25,7 +27,10 @@ import type { Topic } from './topic.js';
 const CHECK_EVERY_MS = 10_000;
 
 /** What the members control of a sender. */
-export type SenderControls = Pick<PeerSender<unknown, MessageHashes>, 'setPaused' | 'setTopicPaused' | 'seenAtMs'>;
+export type SenderControls = Pick<
+  PeerSender<unknown, MessageHashes>,
+  'setPaused' | 'setTopicPaused' | 'setRule' | 'seenAtMs'
+>;
 
 export interface GuardedPeer<Data> extends Peer<Data> {
   /** The elapsed time of the clock since which the peer has waited for this sender, for example because the store was down at the start. */
@@ -40,6 +45,8 @@ export interface GuardedPeer<Data> extends Peer<Data> {
   readonly greeting?: Greeting;
   /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
   readonly confirmStart?: (topic: string, hasProgress: boolean) => Promise<void>;
+  /** True while the join has work to do in this topic. */
+  readonly isJoining?: (topic: string) => boolean;
 }
 
 interface Cluster<Data, Message extends MessageHashes> {
@@ -54,6 +61,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   readonly waitsSinceMs: number;
   readonly pairs = new Set<Pair<Data, Message>>();
   readonly tally = new PairTally(this.pairs);
+  readonly admissions: Admissions<Data, Message> = new Admissions(this);
   readonly turns: PairTurns<Data, Message>;
   readonly checker: Checker<Data, Message>;
   readonly backlogs: Backlogs<Data, Message>;
@@ -62,7 +70,9 @@ export class PeerSender<Data, Message extends MessageHashes> {
   readonly loopParts: PeerSide<Data, Message>['loopParts'];
   readonly #budget: TimedBudget | undefined;
   readonly #pausedTopics = new Set<string>();
+  #rule: TopicRule | undefined;
   #starts = 0;
+  #isClosed = false;
 
   /** Each peer has an equal part of the memory, so that a slow peer cannot take that of the others. */
   constructor(
@@ -73,6 +83,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
     private readonly earlier: PeerCounts,
   ) {
     const { clock, settings, budget } = context;
+    this.#rule = peer.topics;
     this.confirmStart = peer.confirmStart;
     this.waitsSinceMs = peer.waitsSinceMs ?? clock.elapsedMs;
     this.link = new PeerLink({
@@ -118,6 +129,14 @@ export class PeerSender<Data, Message extends MessageHashes> {
     return this.link.state === 'connected' && !this.link.isPaused && !this.context.clock.isOver;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  get rule(): TopicRule | undefined {
+    return this.#rule;
+  }
+
   get owedAfter(): SourcePosition | undefined {
     return this.peer.join?.owedAfter(this.link.earlierJoinId);
   }
@@ -158,6 +177,16 @@ export class PeerSender<Data, Message extends MessageHashes> {
     this.pairOf(name)?.takePause();
   }
 
+  /** Applies the rule to all topics, also if it is the same function as before. */
+  setRule(rule: TopicRule): void {
+    this.#rule = rule;
+    for (const topic of this.cluster.catalog.topics) this.admissions.review(topic);
+  }
+
+  isJoining(topic: string): boolean {
+    return this.peer.isJoining?.(topic) === true;
+  }
+
   pairOf(topic: string): Pair<Data, Message> | undefined {
     return this.cluster.catalog.get(topic)?.pairFor(this.name);
   }
@@ -166,10 +195,15 @@ export class PeerSender<Data, Message extends MessageHashes> {
   add(topic: Topic<Data, Message>, arrival?: Arrival, isReceived = false): void {
     const isOld = arrival?.isOld ?? true;
     const seenAtMs = arrival?.seenAtMs(this.name) ?? this.peer.seenAtMs ?? this.waitsSinceMs;
+    if (this.#rule === undefined) this.newPair(topic, { isOld, seenAtMs }).start(isReceived && !isOld);
+    else this.admissions.add(topic, { isOld, seenAtMs });
+  }
+
+  newPair(topic: Topic<Data, Message>, { isOld, seenAtMs }: PairAge): Pair<Data, Message> {
     const pair = new Pair(topic, this, isOld, seenAtMs);
     topic.pairs = topic.pairs.concat(pair);
     this.pairs.add(pair);
-    pair.start(isReceived && !isOld);
+    return pair;
   }
 
   remove(pair: Pair<Data, Message>): void {
@@ -181,6 +215,8 @@ export class PeerSender<Data, Message extends MessageHashes> {
   }
 
   tick(): void {
+    // A rule can read data that changes, and can recover from a failure.
+    if (this.#rule !== undefined && this.context.clock.nowMs % REFRESH_MS === 0) this.setRule(this.#rule);
     this.turns.tick();
     this.checker.tick(this.cluster.peerCount());
     if (this.context.clock.nowMs % 1_000 !== 0) return;
@@ -208,6 +244,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const pair of this.pairs) pair.close();
     this.link.close();
   }

@@ -1,6 +1,7 @@
 /** The progress of a segment for a peer, as a record of its topic. */
 
 import { producerKey, type SourcePosition } from '../../../modules/dedup-keys/index.js';
+import { isAfter } from '../../../modules/entry/index.js';
 import { checkFunctions } from '../../../modules/errors.js';
 import type { Segment, StoredProgress } from '../../send-queue/index.js';
 import {
@@ -111,6 +112,19 @@ export async function storeStart<Data>(
   last: SourcePosition | undefined,
 ): Promise<void> {
   await update(topic, owner, segment, (stored) => startingAfter(stored, segment.range, last));
+}
+
+/** Lets the peer continue after the deleted batches and the pruned ancestors, without a report of a loss. */
+export async function passDeleted<Data>(
+  topic: TopicWrites<Data>,
+  owner: ProgressOwner,
+  segment: Segment,
+  { upTo, hasPrunedParent }: { readonly upTo: SourcePosition | undefined; readonly hasPrunedParent: boolean },
+): Promise<void> {
+  await update(topic, owner, segment, (stored) => {
+    if (isAfter(upTo, stored.cursor)) return { ...startingAfter(stored, segment.range, upTo), skipped: stored.skipped };
+    return hasPrunedParent ? { ...stored, takenOver: [segment.range] } : stored;
+  });
 }
 
 /** Lets the peer begin at the earliest batch that it can still get in order. */

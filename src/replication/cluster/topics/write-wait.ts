@@ -42,7 +42,7 @@ export class WriteWait<Data, Message extends MessageHashes> {
     private readonly write: CheckedWrite,
   ) {}
 
-  /** It also resolves if a peer has left, so its caller must compare the peers afterwards. */
+  /** It also resolves if a pair has been closed, so its caller must compare the peers and their topics afterwards. */
   async run(options: WaitOptions): Promise<void> {
     const { errand } = this;
     const topic = await this.#findTopic();

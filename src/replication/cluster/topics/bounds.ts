@@ -47,7 +47,7 @@ export async function deletedHistoryOf<Data>(
   return history;
 }
 
-function hasPrunedParent({ segments }: Layout, { createdAtEpoch, parentIds, range }: Segment): boolean {
+export function hasPrunedParent({ segments }: Layout, { createdAtEpoch, parentIds, range }: Segment): boolean {
   const ranges = parentIds.flatMap((segmentId) => segments.get(segmentId)?.range ?? []);
   return createdAtEpoch > 0 && !coverTogether(ranges, range);
 }
