@@ -63,6 +63,11 @@ export class GivenPeer<Data> {
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
 
+  /** Resolves when each known topic has stored the result of the rule. */
+  async untilRuleStored(): Promise<void> {
+    await this.#sending?.sender.untilRuleStored();
+  }
+
   /** It takes effect at once. */
   replaceRule(rule: TopicRule): void {
     this.#rule = rule;

@@ -137,7 +137,7 @@ export class Peers<Data> {
     const stored = peer.topics === undefined ? undefined : this.#storeRules();
     const joined = given.untilJoined();
     this.#followState();
-    await this.context.clock.untilEnd(Promise.all([joined, stored]));
+    await this.context.clock.untilEnd(Promise.all([joined, stored]).then(() => given.untilRuleStored()));
   }
 
   /** The sending stops at once. The peer is absent until its removal is stored. */

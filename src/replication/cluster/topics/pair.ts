@@ -297,13 +297,17 @@ export class Pair<Data, Message extends MessageHashes> {
     this.takeLoss();
   }
 
+  takeFailure(problem: string, cause: unknown): void {
+    this.failure = this.sender.context.clock.report('callFailed', problem, { ...this.place, cause }).message;
+    this.update();
+  }
+
   /** A fault of the loop itself must not end the other topics. */
   takeCrash(open: OpenLoop<Data, Message>, cause: unknown): void {
     if (open !== this.open) return;
     const { clock } = this.sender.context;
     clock.start(() => this.withoutLoop(() => clock.sleep(RETRY_AFTER_CRASH_MS)));
-    this.failure = clock.report('callFailed', 'the loop has failed', { ...this.place, cause }).message;
-    this.update();
+    this.takeFailure('the loop has failed', cause);
   }
 
   startTurn(): void {

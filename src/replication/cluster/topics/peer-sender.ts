@@ -29,7 +29,7 @@ const CHECK_EVERY_MS = 10_000;
 /** What the members control of a sender. */
 export type SenderControls = Pick<
   PeerSender<unknown, MessageHashes>,
-  'setPaused' | 'setTopicPaused' | 'setRule' | 'seenAtMs'
+  'setPaused' | 'setTopicPaused' | 'setRule' | 'untilRuleStored' | 'seenAtMs'
 >;
 
 export interface GuardedPeer<Data> extends Peer<Data> {
@@ -181,6 +181,10 @@ export class PeerSender<Data, Message extends MessageHashes> {
   setRule(rule: TopicRule): void {
     this.#rule = rule;
     for (const topic of this.cluster.catalog.topics) this.admissions.review(topic);
+  }
+
+  untilRuleStored(): Promise<void> {
+    return this.admissions.untilStored();
   }
 
   isJoining(topic: string): boolean {
