@@ -32,6 +32,8 @@ export interface CourseOptions {
   readonly without?: readonly Switch[];
   /** With true, each cluster has two nodes, which hand topics over, stop, and are killed. */
   readonly hasNodes?: boolean;
+  /** With true, the clusters exclude and admit topics for their peers. When the faults end, they admit all topics. */
+  readonly hasRules?: boolean;
   /** An event that this course must have, although most courses lack it. */
   readonly always?: 'clone' | 'quietTime';
 }
@@ -58,7 +60,7 @@ export async function runCourse(seed: number, options: CourseOptions = {}): Prom
 async function runRounds(
   world: World,
   clusters: readonly Events[],
-  { always }: CourseOptions,
+  { always, hasRules = false }: CourseOptions,
 ): Promise<Events | undefined> {
   const { dice, topics } = world;
   // An event happens to a cluster in one of so many rounds. Each course leaves some events out.
@@ -83,6 +85,7 @@ async function runRounds(
     cluster.host.site.isStrict = dice.oneIn(2);
     for (const name of topics) if (dice.oneIn(2)) cluster.create(name);
     for (const name of topics) if (dice.oneIn(2)) cluster.produce(name);
+    if (hasRules && dice.oneIn(2)) cluster.changeRule();
   }
   for (let round = 0; round < ROUNDS; round++) {
     for (const cluster of clusters) {
@@ -103,6 +106,7 @@ async function runRounds(
       if (dice.oneIn(12)) cluster.awaitOldWrite();
       if (dice.oneIn(12)) cluster.awaitAll();
       if (dice.oneIn(4)) cluster.joinAny();
+      if (hasRules && dice.oneIn(3)) cluster.changeRule();
       if (leaves()) cluster.leave();
       if (unlists() && world.isOn('unlisting')) cluster.unlist();
       if (pauses()) cluster.pause();
@@ -160,6 +164,7 @@ async function calmDown(
   calmMs: number,
 ): Promise<void> {
   world.tell('the faults end');
+  for (const cluster of clusters) cluster.admitAll();
   for (const cluster of clusters) cluster.start();
   for (const { site, memberships } of world.senders) {
     site.endFaults();

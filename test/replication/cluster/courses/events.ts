@@ -116,6 +116,7 @@ export class Events {
     const kept = site.keptIn(topic.name);
     site.store.trim(topic.name, position, segmentId);
     for (const write of kept) if (!site.keeps(write)) write.isDeletedEarly = true;
+    this.host.takeDeletion(kept.filter((write) => !site.keeps(write)));
     for (const membership of this.host.memberships) membership.takeDeletion();
     this.#tell(`deletes ${topic.name}, segment ${segmentId}, up to ${formatSourcePosition(position)}, too early`);
   }
@@ -266,6 +267,16 @@ export class Events {
     membership.leave(replication);
   }
 
+  changeRule(): void {
+    this.#toggle(this.#anyMembership(), this.#anyTopic());
+  }
+
+  admitAll(): void {
+    for (const membership of this.host.memberships) {
+      for (const topic of membership.rule.excluded) this.#toggle(membership, topic);
+    }
+  }
+
   changeStrictness(): void {
     const { site } = this.host;
     site.isStrict = !site.isStrict;
@@ -281,6 +292,17 @@ export class Events {
     }
   }
 
+  /** Without a running process, the next start has the new rule. */
+  #toggle(membership: Membership, topic: string): void {
+    const { rule, peer } = membership;
+    rule.toggle(topic);
+    this.#tell(`${rule.excludes(topic) ? 'excludes' : 'admits'} ${topic} for ${peer.name}`);
+    this.world.judge.count('changes of a rule');
+    const { given } = membership;
+    if (given !== undefined)
+      this.#mayFail(this.host.replication?.addPeer(peer.name, given).then(() => rule.takeStored()));
+  }
+
   #trim(name: string, segmentId: number, upTo: SourcePosition | undefined): void {
     const { judge, time } = this.world;
     const { site, memberships } = this.host;
@@ -290,6 +312,7 @@ export class Events {
     site.store.trim(name, upTo, segmentId);
     this.#tell(`deletes ${name}, segment ${segmentId}, up to ${formatSourcePosition(upTo)}, as allowed`);
     for (const write of kept) if (!site.keeps(write)) judge.takeRelease(this.host, write, time.nowMs);
+    this.host.takeDeletion(kept.filter((write) => !site.keeps(write)));
     for (const membership of memberships) membership.takeDeletion();
     judge.count('allowed deletions');
   }
@@ -311,6 +334,7 @@ export class Events {
     if (ids.length === 0) return;
     this.#tell(`has pruned the segments ${ids} of ${name}`);
     const pruned = kept.filter(({ segmentId, isUndone }) => ids.includes(segmentId) && !isUndone);
+    this.host.takeDeletion(pruned);
     for (const write of pruned) judge.takeRelease(this.host, write, askedAtMs);
     for (const membership of this.host.memberships) membership.takePruning(name);
     judge.count('prunings');

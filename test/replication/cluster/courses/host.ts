@@ -11,7 +11,8 @@ import { FORMAT, type Message } from '../stage.js';
 import type { Dice } from './dice.js';
 import type { Membership } from './membership.js';
 import { Nodes } from './nodes.js';
-import { INJECTED, type Site } from './site.js';
+import { namesTopic, type Rule } from './rule.js';
+import { INJECTED, type Site, type Written } from './site.js';
 
 export type Replicate = typeof replicateCluster<string, Message>;
 
@@ -43,7 +44,21 @@ export class Host {
     this.#receiver = createReceiver(this.nodes?.storeOfReceiver ?? site.store, { cluster: site.name, now: site.now });
   }
 
+  /** Also judges the response. It may repeat a name that the request has. */
   readonly receive: Receive<string> = async (request) => {
+    const rule = this.memberships.find(({ peer }) => peer.name === request.from)?.rule;
+    const before = rule?.isStored ? rule.excluded.filter((name) => !namesTopic(request.header, name)) : [];
+    const response = await this.#answer(request);
+    for (const name of before) {
+      if (!rule?.isStored || !rule.excludes(name) || !namesTopic(response, name)) continue;
+      this.parts.listener.complain(
+        `a response has an excluded name: ${name}, from ${this.site.label} to ${request.from}`,
+      );
+    }
+    return response;
+  };
+
+  readonly #answer: Receive<string> = async (request) => {
     const { replication, hasSecondProcess } = this;
     const membership = this.memberships.find(({ peer }) => peer.name === request.from);
     const greeting = this.site.hasClockJumped ? '"firstAfter":' : '"firstAfter":"join"';
@@ -108,6 +123,18 @@ export class Host {
         membership.finishChange(replication);
       }
     }
+  }
+
+  /** The host has deleted these batches. */
+  takeDeletion(deleted: readonly Written[]): void {
+    for (const { rule, state, joinedAtMs = 0 } of this.memberships) {
+      const isSending = this.replication !== undefined && state === 'in';
+      rule.takeDeletion(deleted, isSending ? Math.max(this.startedAtMs, joinedAtMs) : Infinity);
+    }
+  }
+
+  ruleFor(peer: Site): Rule | undefined {
+    return this.memberships.find((one) => one.peer === peer)?.rule;
   }
 
   /** Default: for any peer. */

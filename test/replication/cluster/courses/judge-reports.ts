@@ -97,6 +97,7 @@ export class Reports {
 
   #isLoss(site: Site, write: Written, peer: Site, { message }: ClusterReport): boolean {
     if (write.duties.get(peer) === 'excluded') return false;
+    if (this.world.judge.ruleOf(site, peer)?.hasGivenUp(write) && !peer.hasEverHad(write)) return false;
     if (!write.isDeletedEarly && (write.isUndone || write.origin.keeps(write))) return false;
     const viewMs = this.world.time.nowMs - VIEW_AGE_MS;
     if (write.messages.some((one) => (peer.arrived.get(one)?.atMs ?? Infinity) >= viewMs)) return true;

@@ -80,10 +80,11 @@ export class Statuses {
   }
 }
 
-/** Only the stored time gives the age of a write from before a start, a join or a take-over. It is wrong once the clock has gone back. */
+/** Only the stored time gives the age of a write from before a start, a join, an admission or a take-over. It is wrong once the clock has gone back. */
 function ageCountsFromMs({ site, startedAtMs, memberships, nodes }: Host, write: Written, peer: Site): number {
   if (!site.hasClockGoneBack) return site.shownAtMs(write);
-  const joinedAtMs = memberships.find((one) => one.peer === peer)?.joinedAtMs ?? 0;
+  const membership = memberships.find((one) => one.peer === peer);
+  const joinedAtMs = Math.max(membership?.joinedAtMs ?? 0, membership?.rule.changedAtMs(write.topic.name) ?? 0);
   return Math.max(site.shownAtMs(write), startedAtMs, joinedAtMs, nodes?.takenAtMs(write.topic.name) ?? 0);
 }
 

@@ -1,6 +1,6 @@
 /** Calls `untilCopied` and `untilAllCopied`, and judges the moment and the way in which each call ends. */
 import type { Host } from './host.js';
-import type { Written } from './site.js';
+import type { Site, Written } from './site.js';
 import type { World } from './world.js';
 
 /** `untilCopied` trusts a confirmation that arrives after its call. A failover can happen while that response is on its way. */
@@ -24,7 +24,8 @@ export class Waits {
     const text = `untilCopied${risk} of ${write.messages} in ${write.topic.name}, from ${site.label} to ${options.peer ?? 'all'}`;
     const sinceMs = this.world.time.nowMs - RESPONSE_MS;
     const isJudged = () => (this.world.isOn('drops') ? !judge.drops.hasDouble(write) : !judge.drops.isAtRisk(write));
-    const isEarly = () => isJudged() && peers().some((peer) => !peer.hasHadCopyOf(write, sinceMs));
+    const isAwaited = (peer: Site) => options.peer !== undefined || !host.ruleFor(peer)?.excludes(write.topic.name);
+    const isEarly = () => isJudged() && peers().some((peer) => isAwaited(peer) && !peer.hasHadCopyOf(write, sinceMs));
     const mayReject = () => {
       const isGone = !site.keeps(write) || site.failedOverAtMs !== undefined;
       if (judge.drops.isInDoubt(write) || site.hasUnlisted(write.topic.name, sinceMs)) return true;

@@ -1,4 +1,4 @@
-/** Judges a course by what the producers have written and the stores have taken. It reads no record and no request of the replication. */
+/** Judges a course by what the producers have written and the stores have taken. It reads no record of the replication. */
 import { formatSourcePosition } from '../../../../src/modules/entry/index.js';
 import type { BlockedBatch, ClusterReport } from '../../../../src/replication/index.js';
 import type { Host, Listener } from './host.js';
@@ -7,6 +7,7 @@ import { Drops } from './judge-drops.js';
 import { Reports } from './judge-reports.js';
 import { Statuses } from './judge-status.js';
 import { Waits } from './judge-waits.js';
+import type { Rule } from './rule.js';
 import { INJECTED, POISON, type Site, textOf, type Written } from './site.js';
 import type { World } from './world.js';
 
@@ -104,10 +105,16 @@ export class Judge implements Listener {
     return host.site;
   }
 
+  ruleOf(source: Site, peer: Site): Rule | undefined {
+    const { hosts, clone } = this.world;
+    return [...hosts, clone].find((host) => host?.site === source)?.ruleFor(peer);
+  }
+
   /** True if the peer must get this batch. A report excuses only the loss of a batch that the host has deleted too early. */
   isOwed(write: Written, peer: Site): boolean {
     const { origin, topic, duties, skippedFor, isUndone, isDeletedEarly } = write;
     if (isUndone || duties.get(peer) !== 'required' || skippedFor.has(peer) || !origin.hasTopic(topic)) return false;
+    if (this.ruleOf(origin, peer)?.waives(write)) return false;
     if (this.drops.isAtRisk(write) && !(this.world.isOn('drops') && this.drops.isReported(write, peer))) return false;
     if (origin.isClone && this.#canBeStuck(write)) return false;
     return !(isDeletedEarly && this.#reports.namesLoss(write, peer));

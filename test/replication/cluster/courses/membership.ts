@@ -2,6 +2,7 @@
 import type { ClusterReplication, Peer } from '../../../../src/replication/index.js';
 import type { Time } from '../../send-queue/loop/stage.js';
 import type { Route } from './route.js';
+import { Rule } from './rule.js';
 import { type Duty, isUpTo, type Site, type Written } from './site.js';
 
 type Place = Pick<Written, 'topic' | 'segmentId' | 'position'>;
@@ -14,6 +15,7 @@ const NOTE_MS = 2_000;
 export class Membership {
   state: 'out' | 'joining' | 'in' | 'leaving';
   joinedAtMs: number | undefined;
+  readonly rule: Rule;
   /** The operator adds this peer only when the faults have ended. */
   isOverlooked = false;
   /** The option `receivesOnlyFrom` names this peer. It can still be added. */
@@ -45,6 +47,7 @@ export class Membership {
     isGiven: boolean,
   ) {
     this.state = isGiven ? 'joining' : 'out';
+    this.rule = new Rule(source, time);
   }
 
   get mayLeave(): boolean {
@@ -76,7 +79,7 @@ export class Membership {
   /** What the configuration of the source says of this peer. */
   get given(): Peer<string> | undefined {
     const isGiven = this.state === 'in' || this.state === 'joining';
-    return isGiven ? { send: this.route.send, startAt: this.#startAt } : undefined;
+    return isGiven ? { send: this.route.send, startAt: this.#startAt, topics: this.rule.topics } : undefined;
   }
 
   dutyOfNewWrite(place: Place): Duty {
@@ -89,6 +92,7 @@ export class Membership {
     const membership = new Membership(clone, this.peer, route, this.time, this.state === 'in');
     membership.#startAt = this.#startAt;
     membership.isDeclared = this.isDeclared;
+    membership.rule.copyFrom(this.rule);
     return membership;
   }
 
@@ -115,7 +119,11 @@ export class Membership {
     const { given, peer } = this;
     const crashed = () => undefined;
     if (this.state === 'joining' && given !== undefined) {
-      replication.addPeer(peer.name, given).then(() => this.#takeJoin(), crashed);
+      const takeJoin = () => {
+        this.#takeJoin();
+        if (given.topics !== undefined) this.rule.takeStored();
+      };
+      replication.addPeer(peer.name, given).then(takeJoin, crashed);
     } else if (this.state === 'leaving') {
       const takeRemoval = () => {
         this.state = 'out';
@@ -150,6 +158,7 @@ export class Membership {
 
   takeFailover(backToMs: number): void {
     const { nowMs } = this.time;
+    this.rule.takeFailover(backToMs);
     if (this.#hasLeft) {
       this.#isRemovalInDoubt = true;
       this.#change('excluded', 'optional');

@@ -10,6 +10,8 @@ export class Route {
   cutUntilMs = 0;
   lossyUntilMs = 0;
   mostDelayMs = 0;
+  /** Sees each request when its sender hands it over. */
+  onSend: ((request: ClusterRequest<string>) => void) | undefined;
   /** The requests that the network has seen, and can deliver again at any time. */
   readonly #stray: ClusterRequest<string>[] = [];
 
@@ -20,6 +22,7 @@ export class Route {
   ) {}
 
   readonly send: Receive<string> = async (request) => {
+    this.onSend?.(request);
     if (request.batches.length > 0 || this.dice.oneIn(4)) this.#stray.push(request);
     await this.#travel();
     if (this.#isLossy && this.dice.oneIn(8)) this.#deliver(request);

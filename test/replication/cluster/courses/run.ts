@@ -11,12 +11,15 @@ if (!Number.isSafeInteger(count) || !Number.isSafeInteger(first) || count < 1) {
 }
 const without = (process.env.COURSES_WITHOUT?.match(/[^,]+/g) ?? []).map(switchOf);
 const hasNodes = process.env.COURSES_NODES === '2';
+const hasRules = process.env.COURSES_RULES === '1';
 
 const totals = new Map<string, number>();
 let failures = 0;
 let known = 0;
 for (let seed = first; seed < first + count; seed++) {
-  const { complaints, knownFault, story, counts } = await runCourse(seed, { without, hasNodes }).catch(asOutcome);
+  const { complaints, knownFault, story, counts } = await runCourse(seed, { without, hasNodes, hasRules }).catch(
+    asOutcome,
+  );
   for (const [what, times] of counts) totals.set(what, (totals.get(what) ?? 0) + times);
   if (count === 1) console.log(story.join('\n'));
   if (knownFault !== undefined) {

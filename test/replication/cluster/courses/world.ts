@@ -5,6 +5,7 @@ import { Host, type Replicate } from './host.js';
 import { Judge } from './judge.js';
 import { Membership } from './membership.js';
 import { Route } from './route.js';
+import { namesTopic } from './rule.js';
 import { Site } from './site.js';
 import type { Switch } from './switches.js';
 
@@ -67,6 +68,7 @@ export class World {
         const membership = new Membership(host.site, other.site, this.#routeTo(other.site), time, isGiven);
         membership.isOverlooked = !isGiven && dice.oneIn(3) && this.isOn('forgottenPeers');
         membership.isDeclared = !isGiven && dice.oneIn(4);
+        this.#judgeRequests(membership);
         host.memberships.push(membership);
       }
     }
@@ -88,12 +90,22 @@ export class World {
   addClone({ site, memberships }: Host): Host {
     const clone = this.#hostOf(site.clone());
     clone.memberships.push(...memberships.map((one) => one.cloneFor(clone.site, this.#routeTo(one.peer))));
+    for (const membership of clone.memberships) this.#judgeRequests(membership);
     this.clone = clone;
     return clone;
   }
 
   tell(event: string): void {
     this.story.push(`${(this.elapsedMs / 1000).toFixed(2)} s: ${event}`);
+  }
+
+  /** Each job with messages has the name of their topic. */
+  #judgeRequests({ source, peer, route, rule }: Membership): void {
+    route.onSend = ({ header }) => {
+      for (const name of rule.excluded.filter((one) => namesTopic(header, one))) {
+        this.judge.complain(`a request has an excluded name: ${name}, from ${source.label} to ${peer.name}`);
+      }
+    };
   }
 
   #hostOf(site: Site): Host {
