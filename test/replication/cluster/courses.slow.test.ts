@@ -27,6 +27,15 @@ describe('three clusters on replicateCluster', () => {
     },
   );
 
+  it.each(seedsUpTo(cases(6)))(
+    'send no excluded message or name while their rules change, in course %i',
+    async (seed) => {
+      const { complaints } = await runCourse(seed, { hasRules: true });
+      const command = `COURSES_RULES=1 npx tsx test/replication/cluster/courses/run.ts 1 ${seed}`;
+      expect(complaints, `To see the story: ${command}`).toEqual([]);
+    },
+  );
+
   it.each(seedsUpTo(cases(8)))('do the same with two nodes each, in course %i', async (seed) => {
     const { complaints } = await runCourse(seed, { hasNodes: true });
     const command = `COURSES_NODES=2 npx tsx test/replication/cluster/courses/run.ts 1 ${seed}`;
@@ -96,6 +105,23 @@ const ignoringSenders: Replicate = (store, peers, options) => {
   return replicateCluster(store, peers, { ...options, receivesOnlyFrom: others });
 };
 
+const ignoringRules: Replicate = (store, peers, options) => {
+  const withAllTopics = Object.entries(peers).map(([name, peer]) => [name, { ...peer, topics: () => true }] as const);
+  return replicateCluster(store, Object.fromEntries(withAllTopics), options);
+};
+
+/** The response to a question for the changes has all names. */
+const listingAllNames: Replicate = (store, peers, options) => {
+  const { changes } = store;
+  const replication = replicateCluster(store, peers, options);
+  const receive: Replication['receive'] = async (request) => {
+    const response = await replication.receive(request);
+    const names = changes === undefined || !response.includes('"changed"') ? [] : await store.listTopics();
+    return JSON.stringify({ ...JSON.parse(response), names });
+  };
+  return { ...replication, receive };
+};
+
 const alwaysHealthy = changing(({ status }) => ({ status: () => ({ ...status(), health: 'healthy' }) }));
 
 const FAR = { ledgerId: 2n ** 60n, entryId: 0n };
@@ -111,6 +137,8 @@ const LIFELESS: CourseOptions = { without: ['lives'] };
 /** A fault can name the events that would hide it, or that could draw the same complaint, and an event that it needs. */
 const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, options?: CourseOptions][] = [
   ['forgets its dedup windows', /^a message is repeated/, forgettingWindows],
+  ['ignores the rule of a peer', /^a request has an excluded name/, ignoringRules, { hasRules: true }],
+  ['lists excluded topics', /^a response has an excluded name/, listingAllNames, { hasRules: true }],
   ['lets the host delete each batch', /^a batch is lost/, releasingAll],
   [
     'ignores the life of a clone',

@@ -119,6 +119,20 @@ describe('a topic that is excluded later', () => {
     expect([leaks(), replication.status().health]).toEqual([[], 'healthy']);
   });
 
+  it('is in no further question to a peer whose store hangs in that topic', async () => {
+    const { east, north, startEast, setRule, seenByNorth, leaks, pass, time } = residencyStage();
+    east.create(EU);
+    startEast();
+    await pass(2_000);
+    north.store.before = (call) => (call === 'append' ? time.wait(50_000) : undefined);
+    east.produce(EU, 'personal');
+    await pass(20_000);
+    await setRule(NOT_EU);
+    seenByNorth.length = 0;
+    await pass(10_000);
+    expect(leaks()).toEqual([]);
+  });
+
   it('releases its batches only when the exclusion is stored', async () => {
     const { east, northWith, pass } = residencyStage();
     east.create(EU);
@@ -204,6 +218,23 @@ describe('a topic that is admitted later', () => {
     await pass(1_000);
     east.store.trim(EU, east.produce(EU, 'lost').position);
     await setRule(NOT_EU);
+    await setRule(ALL);
+    north.isDown = false;
+    await pass(30_000);
+    expect(east.codes()).toContain('trimmed');
+  });
+
+  it('reports a loss from before the exclusion also if its segment has been pruned during the exclusion', async () => {
+    const { east, north, northWith, setRule, pass, settle } = residencyStage();
+    east.create(EU, oneSegment());
+    north.isDown = true;
+    const replication = east.start({}, { north: northWith() });
+    await pass(1_000);
+    east.store.trim(EU, east.produce(EU, 'lost').position);
+    await setRule(NOT_EU);
+    await settle(replication.changeLayout(EU, { type: 'split', segmentId: 0 }));
+    await pass(1_000);
+    expect(await settle(replication.pruneSegments(EU, () => true))).toEqual([0]);
     await setRule(ALL);
     north.isDown = false;
     await pass(30_000);

@@ -102,10 +102,10 @@ export class PeerLink<Data> {
     this.#gate.setMode('running');
   }
 
-  /** Fails the waiting checks and exchanges of a topic. A request under way may still take effect. */
-  withdraw(topic: string): void {
-    for (const work of this.#open) {
-      if (work instanceof SmallWork && 'topic' in work.job && work.job.topic === topic) work.fail(WITHDRAWN);
+  /** Fails the jobs without batches of some topics. A request under way may still take effect. */
+  withdraw(isWithdrawn: (topic: string) => boolean): void {
+    for (const work of [...this.#open, ...this.#copies.questions]) {
+      if (work instanceof SmallWork && 'topic' in work.job && isWithdrawn(work.job.topic)) work.fail(WITHDRAWN);
     }
   }
 

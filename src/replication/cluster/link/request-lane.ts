@@ -93,6 +93,11 @@ export class RequestLane<Data> {
     return this.#window.transferMs(sum([...this.#flights], 'bytes'), this.link.transport.roundTrip.ms ?? 0);
   }
 
+  /** The jobs that the lane itself has added, to ask whether a slow topic is free. */
+  get questions(): ReadonlySet<Work<Data>> {
+    return this.#slowTopics.questions;
+  }
+
   add(work: Work<Data>): void {
     this.#slowTopics.add(work);
   }

@@ -15,6 +15,8 @@ interface Line<Data> {
 }
 
 export class SlowTopics<Data> {
+  /** The questions that are not answered yet. */
+  readonly questions = new Set<Work<Data>>();
   readonly #lines = new WeakMap<Flow, Line<Data>>();
 
   constructor(private readonly send: (work: Work<Data>) => void) {}
@@ -45,6 +47,7 @@ export class SlowTopics<Data> {
     const line = this.#lineOf(work.flow);
     if (line.question === undefined) {
       line.question = new SmallWork(new Flow(), question, (answer: Answer) => this.#takeReply(line, answer));
+      this.questions.add(line.question);
       this.send(line.question);
     }
     this.add(work);
@@ -57,7 +60,7 @@ export class SlowTopics<Data> {
     const line = this.#lines.get(flow);
     if (line?.question !== undefined) {
       line.question.isDone = true;
-      line.question = undefined;
+      this.#endQuestion(line);
     }
     const slowMs = answer.type === 'stored' ? answer.slowMs : undefined;
     if (line !== undefined && answer.type === 'stored' && slowMs === undefined) {
@@ -83,9 +86,14 @@ export class SlowTopics<Data> {
 
   /** The question fails as busy only when the topic seems to hang. */
   #takeReply(line: Line<Data>, answer: Answer): void {
-    line.question = undefined;
+    this.#endQuestion(line);
     if (answer.type === 'failed' && answer.isBusy) for (const work of inOrder(line.held)) work.fail(answer);
     this.#sendNext(line);
+  }
+
+  #endQuestion(line: Line<Data>): void {
+    if (line.question !== undefined) this.questions.delete(line.question);
+    line.question = undefined;
   }
 
   #sendNext(line: Line<Data>): void {

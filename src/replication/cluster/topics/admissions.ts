@@ -59,14 +59,13 @@ export class Admissions<Data, Message extends MessageHashes> {
 
   /** Asks the rule again. */
   review(topic: Topic<Data, Message>): void {
-    const { rule, name: peer, link, context } = this.sender;
+    const { rule, name: peer, context } = this.sender;
     const admission = admissionOf(rule, topic.id.name);
     if (admission.type === (this.#applied.get(topic)?.type ?? 'admitted')) return;
     this.#changes++;
     const pair = topic.pairFor(peer);
     const age = { isOld: true, seenAtMs: pair?.seenAtMs ?? context.clock.elapsedMs };
     pair?.close();
-    link.withdraw(topic.id.name);
     this.#apply(topic, admission, age);
     context.hooks.onAdmissionChanged(topic.id, peer);
   }

@@ -43,8 +43,11 @@ export async function endExclusion<Data>(topic: TopicWrites<Data>, owner: Progre
   const layout = await presentLayout(topic, owner);
   const exclusion = layout && (await readExclusion(topic, owner));
   if (layout === undefined || exclusion === undefined) return;
-  for (const [segment, deletedUpTo] of await deletedHistoryOf(topic, layout)) {
-    const upTo = exclusion.trimmedIds.includes(segment.segmentId) ? undefined : deletedUpTo;
+  const { trimmedIds } = exclusion;
+  // Only its descendants can report the loss of a pruned segment.
+  const hasPrunedLoss = trimmedIds.some((segmentId) => !layout.segments.has(segmentId));
+  for (const [segment, deletedUpTo] of hasPrunedLoss ? [] : await deletedHistoryOf(topic, layout)) {
+    const upTo = trimmedIds.includes(segment.segmentId) ? undefined : deletedUpTo;
     await passDeleted(topic, owner, segment, { upTo, hasPrunedParent: hasPrunedParent(layout, segment) });
   }
   await topic.remove(keyOf(owner));

@@ -6,6 +6,7 @@ import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT } from '../../send-queue/int
 import { REFRESH_MS } from '../intervals.js';
 import { PeerLink } from '../link/index.js';
 import type { Peer, TopicRule } from '../options.js';
+import { admits } from '../topic-rule.js';
 import type { Greeting } from '../wire/index.js';
 import { Admissions, type PairAge } from './admissions.js';
 import { Backlogs } from './backlogs.js';
@@ -181,6 +182,8 @@ export class PeerSender<Data, Message extends MessageHashes> {
   setRule(rule: TopicRule): void {
     this.#rule = rule;
     for (const topic of this.cluster.catalog.topics) this.admissions.review(topic);
+    // The jobs of a deleted topic can still wait too.
+    this.link.withdraw((topic) => !admits(rule, topic));
   }
 
   untilRuleStored(): Promise<void> {
