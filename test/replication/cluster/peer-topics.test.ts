@@ -259,6 +259,7 @@ describe('a topic that is admitted later', () => {
   it('keeps the messages from before a join at the latest message from the peer', async () => {
     const { east, north, startEast, setRule, pass } = residencyStage();
     east.create(EU);
+    east.store.trim(EU, east.produce(EU, 'deleted').position);
     east.produce(EU, 'history');
     startEast(NOT_EU, { startAt: 'latest' });
     await pass(2_000);
@@ -268,14 +269,15 @@ describe('a topic that is admitted later', () => {
     expect([north.store.data(EU), east.codes()]).toEqual([['since the join'], []]);
   });
 
-  it('keeps those messages from the peer also if the join has not reached the topic yet', async () => {
+  it('keeps the history from a peer whose join at the latest message has not reached the topic yet', async () => {
     const { east, north, northWith, setRule, pass } = residencyStage();
     east.create(EU);
-    east.store.trim(EU, east.produce(EU, 'deleted').position);
+    const deleted = east.produce(EU, 'deleted');
     east.produce(EU, 'history');
     east.store.before = (call) => call === 'lastPosition' && fail('the topic is damaged');
     east.start({}, { north: northWith(NOT_EU, { startAt: 'latest' }) });
     await pass(10_000);
+    east.store.trim(EU, deleted.position);
     const admitted = watch(east.replication.addPeer('north', northWith(ALL)));
     await pass(2_000);
     east.store.before = undefined;
