@@ -46,9 +46,10 @@ export async function endExclusion<Data>(topic: TopicWrites<Data>, owner: Progre
   const { trimmedIds } = exclusion;
   // Only its descendants can report the loss of a pruned segment.
   const hasPrunedLoss = trimmedIds.some((segmentId) => !layout.segments.has(segmentId));
-  for (const [segment, deletedUpTo] of hasPrunedLoss ? [] : await deletedHistoryOf(topic, layout)) {
+  for (const [segment, deletedUpTo] of await deletedHistoryOf(topic, layout)) {
     const upTo = trimmedIds.includes(segment.segmentId) ? undefined : deletedUpTo;
-    await passDeleted(topic, owner, segment, { upTo, hasPrunedParent: hasPrunedParent(layout, segment) });
+    const withAncestors = !hasPrunedLoss && hasPrunedParent(layout, segment);
+    await passDeleted(topic, owner, segment, { upTo, withAncestors });
   }
   await topic.remove(keyOf(owner));
 }

@@ -114,16 +114,19 @@ export async function storeStart<Data>(
   await update(topic, owner, segment, (stored) => startingAfter(stored, segment.range, last));
 }
 
-/** Lets the peer continue after the deleted batches and the pruned ancestors, without a report of a loss. */
+/** Lets the peer continue after the deleted batches, and after the pruned ancestors if that is wanted, without a report of a loss. */
 export async function passDeleted<Data>(
   topic: TopicWrites<Data>,
   owner: ProgressOwner,
   segment: Segment,
-  { upTo, hasPrunedParent }: { readonly upTo: SourcePosition | undefined; readonly hasPrunedParent: boolean },
+  { upTo, withAncestors }: { readonly upTo: SourcePosition | undefined; readonly withAncestors: boolean },
 ): Promise<void> {
   await update(topic, owner, segment, (stored) => {
-    if (isAfter(upTo, stored.cursor)) return { ...startingAfter(stored, segment.range, upTo), skipped: stored.skipped };
-    return hasPrunedParent ? { ...stored, takenOver: [segment.range] } : stored;
+    const { skipped, inherited } = stored;
+    const takenOver = withAncestors ? [segment.range] : stored.takenOver;
+    if (isAfter(upTo, stored.cursor))
+      return { ...startingAfter(stored, segment.range, upTo), skipped, inherited, takenOver };
+    return withAncestors ? { ...stored, takenOver } : stored;
   });
 }
 

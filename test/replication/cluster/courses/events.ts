@@ -299,8 +299,14 @@ export class Events {
     this.#tell(`${rule.excludes(topic) ? 'excludes' : 'admits'} ${topic} for ${peer.name}`);
     this.world.judge.count('changes of a rule');
     const { given } = membership;
-    if (given !== undefined)
-      this.#mayFail(this.host.replication?.addPeer(peer.name, given).then(() => rule.takeStored()));
+    const { replication } = this.host;
+    if (given === undefined || replication === undefined) return;
+    rule.unconfirmed.add(topic);
+    const confirm = () => {
+      rule.takeStored();
+      rule.unconfirmed.delete(topic);
+    };
+    this.#mayFail(replication.addPeer(peer.name, given).then(confirm));
   }
 
   #trim(name: string, segmentId: number, upTo: SourcePosition | undefined): void {

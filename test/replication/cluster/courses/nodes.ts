@@ -116,7 +116,8 @@ export class Nodes {
       },
       addPeer: (name, peer) => {
         this.#peers[name] = peer;
-        return onEach((node) => node.addPeer(name, peer));
+        // A repeated call must not bring back an earlier rule.
+        return onEach((node) => node.addPeer(name, this.#peers[name] ?? peer));
       },
       removePeer: (name) => {
         delete this.#peers[name];

@@ -21,6 +21,8 @@ export class Rule {
   readonly #inDoubt = new Set<Written>();
   /** The topics in which a failover can have undone the last change. */
   readonly undone = new Set<string>();
+  /** The topics whose change has begun with a call of `addPeer` that has not resolved. */
+  readonly unconfirmed = new Set<string>();
   /** The first moment at which the store has said that the peer has a rule. */
   #storedAtMs: number | undefined;
 

@@ -100,9 +100,13 @@ export class World {
   }
 
   /** Each job with messages has the name of their topic. */
-  #judgeRequests({ source, peer, route, rule }: Membership): void {
-    route.onSend = ({ header }) => {
+  #judgeRequests(membership: Membership): void {
+    const { source, peer, route, rule } = membership;
+    route.onSend = ({ header, batches }) => {
+      // After a join at the latest message, a request with batches waits for a read of the store. So does `addPeer`.
+      const canBeOlder = batches.length > 0 && membership.given?.startAt === 'latest';
       for (const name of rule.excluded.filter((one) => namesTopic(header, one))) {
+        if (canBeOlder && rule.unconfirmed.has(name)) continue;
         this.judge.complain(`a request has an excluded name: ${name}, from ${source.label} to ${peer.name}`);
       }
     };
