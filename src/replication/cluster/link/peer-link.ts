@@ -102,6 +102,13 @@ export class PeerLink<Data> {
     this.#gate.setMode('running');
   }
 
+  /** Fails the jobs without batches of some topics. A request under way may still take effect. */
+  withdraw(isWithdrawn: (topic: string) => boolean): void {
+    for (const work of [...this.#open, ...this.#copies.questions]) {
+      if (work instanceof SmallWork && 'topic' in work.job && isWithdrawn(work.job.topic)) work.fail(WITHDRAWN);
+    }
+  }
+
   /** Fails all jobs, also those that come later. */
   close(): void {
     this.#gate.setMode('closed');

@@ -1,6 +1,7 @@
 /** The progress of a segment for a peer, as a record of its topic. */
 
 import { producerKey, type SourcePosition } from '../../../modules/dedup-keys/index.js';
+import { isAfter } from '../../../modules/entry/index.js';
 import { checkFunctions } from '../../../modules/errors.js';
 import type { Segment, StoredProgress } from '../../send-queue/index.js';
 import {
@@ -111,6 +112,22 @@ export async function storeStart<Data>(
   last: SourcePosition | undefined,
 ): Promise<void> {
   await update(topic, owner, segment, (stored) => startingAfter(stored, segment.range, last));
+}
+
+/** Lets the peer continue after the deleted batches, and after the pruned ancestors if that is wanted, without a report of a loss. */
+export async function passDeleted<Data>(
+  topic: TopicWrites<Data>,
+  owner: ProgressOwner,
+  segment: Segment,
+  { upTo, withAncestors }: { readonly upTo: SourcePosition | undefined; readonly withAncestors: boolean },
+): Promise<void> {
+  await update(topic, owner, segment, (stored) => {
+    const { skipped, inherited } = stored;
+    const takenOver = withAncestors ? [segment.range] : stored.takenOver;
+    if (isAfter(upTo, stored.cursor))
+      return { ...startingAfter(stored, segment.range, upTo), skipped, inherited, takenOver };
+    return withAncestors ? { ...stored, takenOver } : stored;
+  });
 }
 
 /** Lets the peer begin at the earliest batch that it can still get in order. */
