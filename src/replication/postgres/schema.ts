@@ -4,13 +4,14 @@ import { checkVersion, IsthmusError, messageOf, show } from '../../modules/error
 import { type PoolConnections, type Query, resultOf, stateOf } from './connections.js';
 import { lifeFunctionIn } from './life-function.js';
 import { readFunctionsIn } from './read-functions.js';
-import { TABLES, tablesIn, VERSION } from './tables.js';
+import { KEYS, TABLES, tablesIn, VERSION } from './tables.js';
 import { writeFunctionsIn } from './write-functions.js';
 
 /** It has unlogged sequences. */
 const OLDEST_SERVER = 15;
 const PRIVILEGES = ['SELECT', 'INSERT', 'UPDATE', 'DELETE'];
 const OF_SEQUENCE = ['SELECT', 'UPDATE'];
+const RELATIONS = [...TABLES, ...KEYS];
 const SQLSTATE = { noPrivilege: '42501', noColumn: '42703' };
 /** A table, a function or a type of that name exists. */
 const DUPLICATE = /^(42P07|42723|42710)$/;
@@ -23,7 +24,7 @@ interface Found {
   readonly role: string;
   /** Null if the schema is missing. */
   readonly mayUse: boolean | null;
-  /** For each table of the store that exists: true if the role has all privileges that it needs. */
+  /** For each table or key of the store that exists: true if the role has all privileges that it needs. */
   readonly tables: Readonly<Record<string, boolean>> | null;
 }
 
@@ -81,7 +82,7 @@ async function followRename(query: Query, settings: string, name: string): Promi
 async function look(query: Query, settings: string, name: string): Promise<Found> {
   const hasEach = (privileges: readonly string[]) =>
     privileges.map((privilege) => `has_table_privilege(class.oid, '${privilege}')`).join(' AND ');
-  const hasAll = `CASE relkind WHEN 'S' THEN ${hasEach(OF_SEQUENCE)} ELSE ${hasEach(PRIVILEGES)} END`;
+  const hasAll = `CASE relkind WHEN 'i' THEN true WHEN 'S' THEN ${hasEach(OF_SEQUENCE)} ELSE ${hasEach(PRIVILEGES)} END`;
   const rows = await query(`${settings}; SELECT json_build_object(
       'major', current_setting('server_version_num')::int / 10000,
       'encoding', current_setting('server_encoding'),
@@ -91,7 +92,7 @@ async function look(query: Query, settings: string, name: string): Promise<Found
       'mayUse', (SELECT has_schema_privilege(oid, 'USAGE') FROM pg_namespace WHERE nspname = '${name}'),
       'tables', (
         SELECT json_object_agg(relname, ${hasAll}) FROM pg_class AS class JOIN pg_namespace AS space ON space.oid = relnamespace
-        WHERE nspname = '${name}' AND relname = ANY ('{${TABLES.join(',')}}'))) AS result`);
+        WHERE nspname = '${name}' AND relname = ANY ('{${RELATIONS.join(',')}}'))) AS result`);
   return resultOf(rows);
 }
 
@@ -133,8 +134,8 @@ async function checkTables(query: Query, settings: string, name: string, found: 
   const remedy = 'Restore the schema as a whole';
   if (rows.length !== 1) refuse(`the table ${name}.ready_store has ${rows.length} rows: must have one. ${remedy}`);
   checkVersion(`the store in the schema ${show(name)}`, resultOf(rows), VERSION);
-  const missing = TABLES.filter((table) => tables?.[table] === undefined);
-  if (missing.length > 0) refuse(`the store in the schema ${show(name)} lacks the tables ${show(missing)}. ${remedy}`);
+  const missing = RELATIONS.filter((table) => tables?.[table] === undefined);
+  if (missing.length > 0) refuse(`the store in the schema ${show(name)} lacks ${show(missing)}. ${remedy}`);
 }
 
 function refuseForeign(name: string, cause: unknown): never {

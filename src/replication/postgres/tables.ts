@@ -5,6 +5,19 @@ export const VERSION = 1;
 /** With the view and the sequence. */
 export const TABLES = ['ready_store', 'topics', 'topic_records', 'logs', 'runs', 'log_ends', 'life', 'nodes'] as const;
 
+/** PostgreSQL gives the indexes these names. A restore builds each of them after the rows of its table. */
+export const KEYS = [
+  'ready_store_pkey',
+  'topics_pkey',
+  'topic_records_pkey',
+  'logs_pkey',
+  'logs_topic_segment_id_key',
+  'runs_pkey',
+] as const;
+
+/** The cause of a missing key or row. */
+export const RESTORING = 'a restore is under way, or has failed and must be repeated';
+
 export function tablesIn(schema: string): string {
   return `
   CREATE TABLE ${schema}.ready_store (

@@ -1,6 +1,7 @@
 /** The functions in the database that write. Each call is one round trip, and holds its locks only until its commit. */
 import { MAX_BATCH_BYTES, MAX_NAME_BYTES, TRIM } from '../ready-store/index.js';
 import { BY_INDEX } from './read-functions.js';
+import { RESTORING, VERSION } from './tables.js';
 
 /** While `onCopies` runs, this setting has the name of its topic. */
 export const COPYING = 'isthmus.copying';
@@ -25,6 +26,12 @@ function lockingIn(schema: string): string {
       SELECT * INTO head FROM ${schema}.topics WHERE name = topic_name FOR NO KEY UPDATE SKIP LOCKED;
     END IF;
     IF FOUND OR (NOT waits AND EXISTS (SELECT FROM ${schema}.topics WHERE name = topic_name)) THEN RETURN head; END IF;
+    -- Nothing deletes the row of a name. A restore into emptied tables brings it after these rows, and would collide with a new one.
+    IF NOT EXISTS (SELECT FROM ${schema}.ready_store WHERE version = ${VERSION}) OR EXISTS (
+      SELECT FROM ${schema}.logs WHERE topic = topic_name AND NOT EXISTS (SELECT FROM ${schema}.topics WHERE name = topic_name))
+    THEN
+      RAISE 'the store in the schema ${schema} lacks rows: ${RESTORING}';
+    END IF;
     INSERT INTO ${schema}.topics (name) VALUES (topic_name) ON CONFLICT DO NOTHING RETURNING * INTO head;
     IF FOUND THEN RETURN head; END IF;
     RETURN ${schema}.lock_topic(topic_name, waits);
@@ -33,6 +40,7 @@ function lockingIn(schema: string): string {
   -- Returns false after lock_timeout. An error would fill the log of the server during a long transaction of the application.
   CREATE FUNCTION ${schema}.await_topic(topic_name text) RETURNS boolean LANGUAGE plpgsql ${BY_INDEX} AS $$
   BEGIN
+    PERFORM ${schema}.present_life();
     PERFORM ${schema}.lock_topic(topic_name, true);
     RETURN true;
   EXCEPTION WHEN lock_not_available THEN

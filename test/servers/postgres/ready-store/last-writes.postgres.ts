@@ -1,10 +1,10 @@
 /** A transaction begins with the values that the last one of its process has left. Another process can have changed them. */
 import { deleteTopic, type TopicWrites } from 'isthmus/replication';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { startPostgres } from '../../../../scripts/postgres/server.js';
+import { query, startPostgres } from '../../../../scripts/postgres/server.js';
 import { batchesOf, textsIn } from '../../../replication/ready-store/batches.js';
-import { writeTo } from '../../../replication/ready-store/cluster.js';
-import { FAST, newName, processAt, storeAt } from './stage.js';
+import { lifeOf, writeTo } from '../../../replication/ready-store/cluster.js';
+import { FAST, NEW_LIFE, newName, processAt, storeAt } from './stage.js';
 
 const server = await startPostgres(FAST);
 afterAll(server.stop);
@@ -21,11 +21,11 @@ it('after its first transaction on a topic, a process stores copies with one sta
   await storeCopy('a');
 
   const client = await pool.connect();
-  const query = vi.spyOn(client, 'query');
-  onTestFinished(() => query.mockRestore());
+  const sent = vi.spyOn(client, 'query');
+  onTestFinished(() => sent.mockRestore());
   client.release();
   for (const text of ['b', 'c']) await storeCopy(text);
-  expect(query).toHaveBeenCalledTimes(2);
+  expect(sent).toHaveBeenCalledTimes(2);
   expect(await textsIn(store, 'orders')).toEqual(['own', 'a', 'b', 'c']);
 });
 
@@ -44,7 +44,7 @@ async function twoProcesses() {
   const [own, other] = [await storeAt(url), await storeAt(url)];
   await writeTo(own, 'orders', 'order');
   await own.transaction('orders', increment);
-  return { own, other };
+  return { url, own, other };
 }
 
 it.each<[string, (topic: Topic) => Promise<number>]>([
@@ -62,6 +62,13 @@ it('a transaction sees that the other process has deleted the topic', async () =
   const { own, other } = await twoProcesses();
   await deleteTopic(other, 'orders');
   expect(await own.transaction('orders', (topic) => topic.facts())).toMatchObject({ exists: false, generation: 1 });
+});
+
+it('a transaction that writes sees a new life', async () => {
+  const { url, own } = await twoProcesses();
+  await query(url, NEW_LIFE);
+  const seen = await own.transaction('orders', (topic) => increment(topic).then(topic.facts));
+  expect(seen?.life).toBe(await lifeOf(own));
 });
 
 it('processes that take turns lose no write, and rarely run their work twice', async () => {

@@ -1,9 +1,6 @@
 /** The life of the ready store on PostgreSQL. */
-import { execFileSync } from 'node:child_process';
-import { realpathSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { findPostgres, query, startPostgres } from '../../../../scripts/postgres/server.js';
+import { query, startPostgres } from '../../../../scripts/postgres/server.js';
 import { readAll } from '../../../replication/ready-store/batches.js';
 import { lifeOf, PATIENCE, writeTo } from '../../../replication/ready-store/cluster.js';
 import {
@@ -12,8 +9,10 @@ import {
   copyByTemplate,
   databaseOf,
   FAST,
+  NEW_LIFE,
   newName,
   processAt,
+  runTool,
   storeAt,
   through,
 } from './stage.js';
@@ -29,11 +28,6 @@ async function write(url: string): Promise<string | undefined> {
 
 async function storedLives(url: string): Promise<(string | undefined)[]> {
   return (await readAll(await storeAt(url), 'orders')).map(({ life }) => life);
-}
-
-function runTool(name: string, url: string, input = ''): string {
-  const programs = dirname(realpathSync(join(findPostgres() ?? '', 'initdb')));
-  return execFileSync(join(programs, name), [`--dbname=${url}`], { input, encoding: 'utf8' });
 }
 
 /** The start of the server stays the same, because only the processes of its connections end. */
@@ -52,7 +46,7 @@ const run = (restore: () => Promise<unknown>) => restore();
 it.each<[string, (url: string) => Promise<unknown>]>([
   ['pg_restore --clean', (url) => server.dump(databaseOf(url)).then(run)],
   ['a restore into truncated tables', (url) => backUpTables(url, 'isthmus').then(run)],
-  ['the statement of the manual', (url) => query(url, 'ALTER SEQUENCE isthmus.life RESTART')],
+  ['the statement of the manual', (url) => query(url, NEW_LIFE)],
   ['a crash of the server', () => server.crashAndRestart()],
   ['a crash of one connection, from which the server recovers', crashOneConnection],
   ['a start from a base backup', () => server.backUp().then(run)],
@@ -71,7 +65,7 @@ it.each<[string, (url: string) => Promise<unknown>]>([
 
 async function restoreElsewhere(url: string): Promise<string> {
   const elsewhere = await server.createDatabase(newName());
-  runTool('psql', elsewhere, runTool('pg_dump', url));
+  runTool('psql', elsewhere, [], runTool('pg_dump', url));
   return elsewhere;
 }
 
@@ -107,20 +101,6 @@ it('the life stays through a vacuum, and for a connection in another time zone',
   expect(await write(url)).toBe(life);
 });
 
-it('a write that has waited for a restore has the new life', async () => {
-  const url = await server.createDatabase(newName());
-  const store = await storeAt(url);
-  const before = (await writeTo(store, 'orders', 'before')).life;
-  const [restorer, producer] = [await clientAt(url), await clientAt(url)];
-  await restorer.query('BEGIN; TRUNCATE isthmus.topics, isthmus.logs, isthmus.runs');
-  const appending = producer.query("SELECT isthmus.append('orders', 'after')");
-  await expect.poll(() => query(url, 'SELECT FROM pg_locks WHERE NOT granted'), PATIENCE).toHaveLength(1);
-  await restorer.query('COMMIT');
-  await appending;
-  expect(await storedLives(url)).toEqual([await lifeOf(store)]);
-  expect(await lifeOf(store)).not.toBe(before);
-});
-
 it('processes that find a store after a crash at the same time all name one life', async () => {
   const url = await server.createDatabase(newName());
   const stores = await Promise.all([1, 2, 3, 4].map(() => storeAt(url)));
@@ -142,4 +122,11 @@ it.each<[string, () => unknown]>([
   const { life } = await writeTo(store, 'mail', 'early');
   await client.query('COMMIT');
   expect(await storedLives(url)).toEqual([life]);
+});
+
+it('an open transaction that has begun a life keeps no lock for which a second beginner could wait', async () => {
+  const url = await server.createDatabase(newName());
+  await storeAt(url);
+  await (await clientAt(url)).query('BEGIN; SELECT isthmus.present_life()');
+  expect(await query(url, "SELECT FROM pg_locks WHERE locktype = 'advisory'")).toEqual([]);
 });

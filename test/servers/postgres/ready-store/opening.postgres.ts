@@ -6,7 +6,7 @@ import { query, startPostgres } from '../../../../scripts/postgres/server.js';
 import { blocksOf } from '../../../project/manual.js';
 import { batchesOf, textsIn } from '../../../replication/ready-store/batches.js';
 import { startPair, writeTo } from '../../../replication/ready-store/cluster.js';
-import { clientAt, FAST, newName, poolAt, processAt, storeAt, through } from './stage.js';
+import { clientAt, FAST, NEW_LIFE, newName, poolAt, processAt, storeAt, through } from './stage.js';
 
 const server = await startPostgres(FAST);
 afterAll(server.stop);
@@ -68,6 +68,7 @@ it.each([
 it.each([
   ['of a later version', 'UPDATE isthmus.ready_store SET version = 99', /99/],
   ['that lacks a table', 'DROP TABLE isthmus.topic_records', /lacks .*topic_records/],
+  ['that lacks a key', 'ALTER TABLE isthmus.topics DROP CONSTRAINT topics_pkey', /lacks .*topics_pkey/],
   ['that lacks its version', 'DELETE FROM isthmus.ready_store', /ready_store has 0 rows/],
 ])('a store %s is refused, and stays unchanged', async (_, statements, reason) => {
   await expectRefusal(await storeWith(statements), reason);
@@ -102,6 +103,7 @@ it.each([
 
 it('a role with only the grants of the manual can append, replicate, and delete', async () => {
   const url = asApp(await storeWith(GRANTS));
+  await query(url, NEW_LIFE);
   const { east, west } = await startPair(await storeAt(url), await storeAt(asApp(await storeWith(GRANTS))));
   await east.write('mail', 'from the program');
   await query(url, "SELECT isthmus.append('mail', 'from SQL')");

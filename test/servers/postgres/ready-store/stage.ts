@@ -1,12 +1,23 @@
 /** Databases and pools for the tests of the ready store on PostgreSQL. */
+import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { realpathSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { openPostgresStore, type PostgresStoreOptions } from 'isthmus/replication/postgres';
 import pg from 'pg';
 import { onTestFinished } from 'vitest';
-import { type PostgresServer, query } from '../../../../scripts/postgres/server.js';
+import { findPostgres, type PostgresServer, query } from '../../../../scripts/postgres/server.js';
 import type { KeyedMessage } from '../../../replication/ready-store/batches.js';
 
 export const FAST = { fsync: 'off', full_page_writes: 'off' };
+
+/** The statement of the manual. */
+export const NEW_LIFE = "SELECT setval('isthmus.life', 1, false)";
+
+export function runTool(name: string, url: string, flags: readonly string[] = [], input = ''): string {
+  const programs = dirname(realpathSync(join(findPostgres() ?? '', 'initdb')));
+  return execFileSync(join(programs, name), [`--dbname=${url}`, ...flags], { input, encoding: 'utf8' });
+}
 
 export function newName(): string {
   return `store_${randomUUID().slice(0, 8)}`;
