@@ -183,6 +183,14 @@ const ROWS: readonly Row[] = [
     'is retried with a backoff if the store loses each write',
   ],
   [
+    'a topic that is created again after a failover counts as a store that keeps no start',
+    'peers/starting-points.ts',
+    'if (!hasStored) return;',
+    '',
+    'starting-point',
+    'which is created again during the repair',
+  ],
+  [
     'a start that the store does not keep is stored again without a pause',
     'peers/starting-points.ts',
     '!(await this.#isLost(name, start)) || this.isCancelled()',

@@ -289,6 +289,25 @@ describe("a peer with startAt: 'latest'", () => {
     expect(sent).toEqual(['new']);
   });
 
+  it('reports no failed call if a failover has removed a topic, which is created again during the repair', async () => {
+    const { start, peer, produce, run, pass, east: store, sent, codes } = operatorStage();
+    const east = start({});
+    await pass(SECOND);
+    const replica = store.snapshot();
+    produce('a', 'old');
+    await run(east.addPeer('west', peer('west', LATEST)));
+    await pass(SECOND);
+    store.restore(replica);
+    store.before = (call, topic) => {
+      if (call === 'committed' && topic === 'a' && store.factsOf('a') === undefined) store.create('a');
+    };
+    await pass(20 * SECOND);
+    expect(store.names()).toEqual(['a']);
+    produce('a', 'new');
+    await pass(20 * SECOND);
+    expect([sent, codes()]).toEqual([['new'], ['sourceRestored']]);
+  });
+
   it('takes no excluded batch for a new one when a failover has removed the batch of its starting point', async () => {
     const { start, peer, produce, run, pass, east: store, sent, codes } = operatorStage();
     produce('a', 'old');

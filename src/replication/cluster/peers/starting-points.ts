@@ -73,10 +73,13 @@ export class StartingPoints<Data> {
 
   async #restore(name: string, start: TopicStart): Promise<void> {
     if ((await this.#lastJoinOf(this.context.store.topic(name))) === this.join.id) return;
+    let hasStored = false;
     await this.#change(name, async (topic, facts) => {
-      if (facts.generation === start.facts.generation)
-        await this.#store(topic, facts, await withinLogs(topic, facts, start));
+      hasStored = facts.generation === start.facts.generation;
+      if (hasStored) await this.#store(topic, facts, await withinLogs(topic, facts, start));
     });
+    // A failover has removed the topic. If it is created again, which can be at once, its first loop asks for the start.
+    if (!hasStored) return;
     // Otherwise the next loop would miss the start again, and so on without a pause.
     if (!(await this.#isLost(name, start)) || this.isCancelled()) return;
     throw new IsthmusError('invalidState', `get does not return the record ${show(this.#key)} that put has stored`);
