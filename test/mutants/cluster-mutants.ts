@@ -687,6 +687,14 @@ const ROWS: readonly Row[] = [
     'that it has deleted a quiet topic',
   ],
   [
+    'a wait on another node overlooks the skip of the owner',
+    'topics/write-wait.ts',
+    'await this.#checkNotExcludedByOwner(pair, record);',
+    'void record;',
+    'nodes',
+    'its later batches overtake this node',
+  ],
+  [
     'a wait trusts a check from after a loss',
     'topics/write-wait.ts',
     'if (record !== undefined) this.#checkNotExcluded(receipt.pair, record);',

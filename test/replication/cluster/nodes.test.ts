@@ -177,6 +177,30 @@ describe('a wait on a node', () => {
     expect(west.store.data('a')).toEqual(['x']);
   });
 
+  it.each([500, 1_500, 2_500, 3_500])(
+    'rejects if the owner skips the write after %i ms, and its later batches overtake this node',
+    async (afterMs) => {
+      const { east, west, time, pass, settle } = nodesStage();
+      east.create('b', 'two');
+      const { send } = east.peer();
+      const lateSend: typeof send = async (request) => {
+        await time.wait(1_000);
+        return send(request);
+      };
+      const [one, two] = [east.start('one', { peers: { west: { send: lateSend } } }), east.start('two')];
+      west.store.reasonToReject = (batch) => (batch === 'poison' ? 'no schema' : undefined);
+      const write = east.produce('b', 'poison');
+      east.produce('b', 'x');
+      await pass(5_000);
+      const wait = watch(one.untilCopied(write));
+      await pass(afterMs);
+      await settle(two.skip(two.peerStatus().blocked[0] ?? fail('no batch is blocked')));
+      await pass(10_000);
+      expect(west.store.data('b')).toEqual(['x']);
+      expect(wait).toMatchObject({ error: { message: expect.stringContaining('it has been skipped') } });
+    },
+  );
+
   it('releases no batch of a topic that it has borrowed', async () => {
     const { east, west, b, one, two, pass } = await twoNodes();
     const { position } = east.produce('b', 'x');

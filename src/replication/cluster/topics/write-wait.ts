@@ -19,6 +19,7 @@ import type { Span } from './lag.js';
 import { hasBatch } from './looks.js';
 import type { Pair } from './pair.js';
 import { findLost, type Receipt, receiptOf, untilSearched } from './receipts.js';
+import { loadProgress } from './stored-progress.js';
 import type { Topic } from './topic.js';
 
 const DELETED = 'its topic has been deleted';
@@ -60,6 +61,7 @@ export class WriteWait<Data, Message extends MessageHashes> {
       records.push(record);
       // A loop takes a drained segment from its stored progress, so that confirmation too can be from before the call.
       if (span === undefined || record.state === 'drained') receipts.push(receiptOf(pair));
+      if (this.catalog.isOfOtherNode(topic.id.name)) await this.#checkNotExcludedByOwner(pair, record);
     }
     // These reads come before the checks, which can outlast the retention.
     const reason = await this.#findDoubt(records);
@@ -113,9 +115,15 @@ export class WriteWait<Data, Message extends MessageHashes> {
     return record;
   }
 
-  #checkNotExcluded({ sender }: Pair<Data, Message>, { progress }: SegmentRecord): void {
+  #checkNotExcluded({ sender }: Pair<Data, Message>, { progress }: Pick<SegmentRecord, 'progress'>): void {
     const reason = reasonNotCopied(progress, this.write.position);
     if (reason !== undefined) throw this.#error(`for ${show(sender.name)}, ${reason}`);
+  }
+
+  /** The later batches of the owner move this cursor past a skipped write too. The owner stores the skip before it sends them. */
+  async #checkNotExcludedByOwner(pair: Pair<Data, Message>, { segment }: SegmentRecord): Promise<void> {
+    const progress = await this.#read('get', (reads) => loadProgress(reads, pair.progressOwner, segment));
+    if (progress !== undefined) this.#checkNotExcluded(pair, { progress });
   }
 
   /**
