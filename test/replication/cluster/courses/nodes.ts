@@ -51,8 +51,9 @@ export class Nodes {
     return this.#together(options.signal);
   }
 
+  /** The take-over of a dead node's topic is still to come, although a wait can have borrowed that topic. */
   takenAtMs(topic: string): number {
-    return this.#coordinator.takenAtMs.get(topic) ?? 0;
+    return this.#isInShare(topic) ? (this.#coordinator.takenAtMs.get(topic) ?? 0) : this.parts.time.nowMs;
   }
 
   killAll(): void {
@@ -83,6 +84,10 @@ export class Nodes {
     if (isKilled) this.#coordinator.kill(node.name);
     node.signal.aborted = true;
     this.#running = this.#running.filter((one) => one !== node);
+  }
+
+  #isInShare(topic: string): boolean {
+    return this.#running.some(({ name }) => this.#coordinator.shares.get(name)?.includes(topic));
   }
 
   #any(): Node {
@@ -147,9 +152,7 @@ export class Nodes {
       ClusterStatus,
       ClusterStatus,
     ];
-    const isSent = (topic: string) =>
-      this.#running.some(({ name }) => this.#coordinator.shares.get(name)?.includes(topic));
-    const hasGap = !this.site.store.names().every(isSent);
+    const hasGap = !this.site.store.names().every((topic) => this.#isInShare(topic));
     const problems = [...first.problems, ...second.problems, ...(hasGap ? ['A topic has no sender.'] : [])];
     const peers = first.peers.map((one) => {
       const sum = sumOf(
