@@ -183,6 +183,14 @@ const ROWS: readonly Row[] = [
     'is retried with a backoff if the store loses each write',
   ],
   [
+    'a topic that is created again after a failover counts as a store that keeps no start',
+    'peers/starting-points.ts',
+    'if (!hasStored) return;',
+    '',
+    'starting-point',
+    'which is created again during the repair',
+  ],
+  [
     'a start that the store does not keep is stored again without a pause',
     'peers/starting-points.ts',
     '!(await this.#isLost(name, start)) || this.isCancelled()',
@@ -677,6 +685,14 @@ const ROWS: readonly Row[] = [
     'const topics: string[] | undefined = [];',
     'named-changes',
     'that it has deleted a quiet topic',
+  ],
+  [
+    'a wait on another node overlooks the skip of the owner',
+    'topics/write-wait.ts',
+    'await this.#checkNotExcludedByOwner(pair, record);',
+    'void record;',
+    'nodes',
+    'its later batches overtake this node',
   ],
   [
     'a wait trusts a check from after a loss',
