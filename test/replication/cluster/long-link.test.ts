@@ -1,6 +1,6 @@
 /** The requests of one busy topic on a long link, and the reads that fill them. */
-import { describe, expect, it } from 'vitest';
-import { type ClusterRequest, createReceiver } from '../../../src/replication/index.js';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type ClusterRequest, createReceiver, replicateCluster } from '../../../src/replication/index.js';
 import type { Time } from '../send-queue/loop/stage.js';
 import type { MemoryStore } from './memory-store.js';
 import { newStage } from './stage.js';
@@ -80,12 +80,52 @@ describe('a backlog of 100 MB over a round trip of 100 ms, which takes 4 s with 
   });
 });
 
+describe('two nodes behind a balancer that takes them in turn', () => {
+  /** Each second request is 8 ms late, so the next one overtakes it. */
+  function withTwoNodes(batches: readonly string[]) {
+    const stage = withBacklog(batches);
+    const { east, west, time } = stage;
+    const stop = new AbortController();
+    onTestFinished(() => stop.abort());
+    const host = { wait: (ms: number) => time.wait(ms), now: () => time.nowMs, onError: () => undefined };
+    const format = { sizeOf: (batch: string) => batch.length };
+    const other = replicateCluster(west.store, {}, { ...host, cluster: 'west', format, signal: stop.signal });
+    const sent: string[] = [];
+    let count = 0;
+    async function send(request: ClusterRequest<string>) {
+      const isFirstNode = request.batches.length === 0 || count++ % 2 === 0;
+      sent.push(...request.batches);
+      await time.wait(isFirstNode ? 58 : 50);
+      return (isFirstNode ? west.receive(request) : other.receive(request)).finally(() => time.wait(50));
+    }
+    east.start({}, { west: { send } });
+    return { ...stage, sent };
+  }
+
+  it('fill a long link with one backlog, and get nothing twice', async () => {
+    const { sent, msUntilCopied } = withTwoNodes(batchesOf(1_000, 100_000));
+    expect(await msUntilCopied()).toBeLessThan(2_500);
+    expect(sent).toHaveLength(1_000);
+  });
+
+  it('get no small write twice', async () => {
+    const { east, west, sent, pass } = withTwoNodes(['first']);
+    await pass(2_000);
+    for (const batch of batchesOf(300, 100)) {
+      east.produce('orders', batch);
+      await pass(5);
+    }
+    await pass(1_000);
+    expect([west.store.data('orders').length, sent.length]).toEqual([301, 301]);
+  });
+});
+
 it('a request that waits for a lost one is answered at the end of the replication', async () => {
   const { east, west, route, pass } = withBacklog(batchesOf(1_000, 100_000));
   let open = 0;
   let isLost = false;
   async function send(request: ClusterRequest<string>) {
-    if (!isLost && request.header.includes('mayWait') && west.store.data('orders').length > 200) {
+    if (!isLost && request.header.includes('"mayWait":true') && west.store.data('orders').length > 200) {
       isLost = true;
       await new Promise(() => {});
     }
@@ -103,13 +143,13 @@ it('a request that waits for a lost one is answered at the end of the replicatio
 });
 
 it.each([
-  [1_000, false],
-  [70_000, true],
+  [1_000, '"briefly"'],
+  [70_000, 'true'],
 ])('a request of %i bytes that follows an open request may wait at the receiver: %s', async (bytes, mayWait) => {
   const { east, route, pass, west } = withBacklog(['first']);
-  const early: boolean[] = [];
+  const early: (string | undefined)[] = [];
   route.delayMs = 45;
-  route.before = ({ header, batches }) => batches.length > 0 && early.push(header.includes('mayWait'));
+  route.before = ({ header, batches }) => batches.length > 0 && early.push(/"mayWait":([^,}]+)/.exec(header)?.[1]);
   east.start();
   await pass(2_000);
   for (const batch of batchesOf(50, bytes)) {
@@ -119,7 +159,7 @@ it.each([
   await pass(1_000);
   expect(west.store.data('orders')).toHaveLength(51);
   expect(early.length).toBeGreaterThan(25);
-  expect(early.includes(true)).toBe(mayWait);
+  expect(new Set(early)).toEqual(new Set([undefined, mayWait]));
 });
 
 it('a lost response causes one retry, and the next copy follows without a pause for a second sender', async () => {

@@ -33,6 +33,7 @@ export interface Copied {
   readonly rejection: string | undefined;
   /** True if a slice was sent more than once. A request without a response may have stored its copies. */
   readonly wasRetried: boolean;
+  readonly hasOvertaken: boolean;
 }
 
 export interface StoreEvents {
@@ -92,8 +93,8 @@ export class StoreWork<Data> implements Work<Data> {
     for (const run of runs) for (const batch of run.batches) batches.push(dataOf(batch));
     this.#unanswered++;
     if (bytes >= this.bytes) this.events.onSent();
-    // A smaller job is refused if it comes too early. Sending it again costs less than a wait for a job that may be lost.
-    const mayWait = (this.#isEarly && bytes >= BACKLOG_BYTES) || undefined;
+    const patience = bytes >= BACKLOG_BYTES ? true : 'briefly';
+    const mayWait = this.#isEarly ? patience : undefined;
     return { job: { ...this.#job, runs: runs.map(runOf), mayWait }, batches };
   }
 
@@ -110,18 +111,18 @@ export class StoreWork<Data> implements Work<Data> {
     return { work: this, count, bytes, batchBytes: bytes - count * COPY_BYTES };
   }
 
-  #takeStored({ answers, rejected, lastCopy, earlierLife }: Stored, slice: Slice<Data>): void {
+  #takeStored({ answers, rejected, lastCopy, earlierLife, hasOvertaken }: Stored, slice: Slice<Data>): void {
     if (lastCopy !== undefined) this.events.onDuplicate(lastCopy);
     if (earlierLife !== undefined) this.events.onEarlierLife(earlierLife);
     const sent = firstOfRuns(this.#runs, slice.count);
     const start = this.#answers.length;
-    const wasRetried = --this.#unanswered > 0;
+    const delivery = { wasRetried: --this.#unanswered > 0, hasOvertaken: hasOvertaken === true };
     for (const [i, answer] of answers.entries()) {
       for (let left = sent[i]?.batches.length ?? 0; left > 0; left--) this.#answers.push(answer);
     }
     const isConfirmed = answers.every((answer) => answer === 'stored' || answer === 'duplicate');
     if (!isConfirmed || (rejected === undefined && answers.length < sent.length)) {
-      this.#finish({ type: 'copied', answers: this.#answers, rejection: undefined, wasRetried });
+      this.#finish({ type: 'copied', answers: this.#answers, rejection: undefined, ...delivery });
       return;
     }
     if (rejected !== undefined) {
@@ -133,7 +134,7 @@ export class StoreWork<Data> implements Work<Data> {
     this.bytes -= slice.bytes;
     if (this.#runs.length > 0) return;
     this.flow.isSuspect = false;
-    this.#finish({ type: 'copied', answers: this.#answers, rejection: this.#rejection, wasRetried });
+    this.#finish({ type: 'copied', answers: this.#answers, rejection: this.#rejection, ...delivery });
   }
 
   #finish(result: Copied | Refusal | Failed): void {

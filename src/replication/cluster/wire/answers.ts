@@ -40,6 +40,8 @@ export interface Stored {
   readonly earlierLife?: LifeCopy | undefined;
   /** How long the job has waited for other jobs before its transaction. */
   readonly waitedMs?: number | undefined;
+  /** True if a job that may wait briefly has come too early. */
+  readonly hasOvertaken?: true | undefined;
   /** The time of its transaction, unless that was quick. */
   readonly slowMs?: number | undefined;
 }

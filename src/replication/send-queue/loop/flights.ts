@@ -97,6 +97,11 @@ export class Flights {
     if (this.count === 0) this.#refused = undefined;
   }
 
+  /** The destination has let the request wait. That costs it a further transaction, so it counts like a refusal. */
+  takeOvertaking({ kind, bytes }: Flight, nowMs: number): void {
+    this.loop.overtaking.takeRefused(kind, bytes, nowMs);
+  }
+
   #momentAt(tickMs: number): Moment {
     return { tickMs, fineMs: this.loop.destination.fineMs };
   }
