@@ -46,6 +46,7 @@ export type {
   ClusterFormat,
   ClusterRequest,
   ClusterResponse,
+  CreateReceiverOptions,
   Now,
   Peer,
   Receive,
@@ -64,8 +65,19 @@ export type {
   TopicPeerStatus,
   TopicStatus,
 } from './cluster/peer-status.js';
+export {
+  type Gap,
+  joinTokens,
+  type ReaderOptions,
+  type ReadTopicOptions,
+  readTopic,
+  type TokenAtOptions,
+  type TopicPage,
+  tokenAt,
+} from './cluster/reader/index.js';
 export { createReceiver } from './cluster/receiver/index.js';
 export type { IncomingRefusal, IncomingStatus, ReceiverStatus } from './cluster/receiver-status.js';
+export type { SendCopiesOptions, SentCopies } from './cluster/refill/index.js';
 export { replicateCluster } from './cluster/replicate-cluster.js';
 export type { ClusterReplication, IsConsumed, WaitForAllOptions, WaitOptions, Write } from './cluster/replication.js';
 export { type OwnerOf, type RouteByOwnerOptions, routeByOwner } from './cluster/routing/index.js';

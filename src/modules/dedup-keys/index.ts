@@ -3,7 +3,7 @@
  *
  * The key of a copy is `producerKey`, which names its source cluster and segment, and its `SourcePosition`: the ledger id, the
  * entry id and, for a part of a divided batch, the part index. A `DedupWindow` remembers the last stored position of each producer
- * key. `testDedupKeys` of `isthmus/testing` checks the laws.
+ * key. A `Frontier` says which messages of each origin a cluster or a consumer has. `testDedupKeys` of `isthmus/testing` checks the laws.
  *
  * {@includeCode ../../../examples/modules/dedup-keys.ts}
  *
@@ -18,6 +18,7 @@ export {
 export { IsthmusError, type IsthmusErrorCode, type IsthmusErrorOptions } from '../errors.js';
 export { bucketHash, type HashRange, hashKey, segmentHash } from '../ring/index.js';
 export type { DedupFloor } from './floors.js';
+export { Frontier, type OriginPlace, type PlacedMessage } from './frontier.js';
 export type { Acceptance, Offer, OfferAnswer } from './offer.js';
 export { formatOffer, type OfferJson, parseOffer } from './offer-json.js';
 export {

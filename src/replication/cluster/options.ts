@@ -55,12 +55,18 @@ export interface Peer<Data> {
 /** Returns the time in milliseconds since 1970, like `Date.now`. */
 export type Now = () => number;
 
-/** The options of `createReceiver`. */
+/** The options that `createReceiver` and `replicateCluster` share. */
 export interface ReceiverOptions {
   /** The name of this cluster. Other clusters recognise retries by it, so it must never change. */
   readonly cluster: string;
   /** New segments get their creation time from it. */
   readonly now: Now;
+}
+
+/** The options of `createReceiver`. */
+export interface CreateReceiverOptions<Data, Message> extends ReceiverOptions {
+  /** Only `sendCopiesOf` of a peer needs it, for a batch that does not fit a segment of this cluster, or that this cluster has in part. */
+  readonly format?: ClusterFormat<Data, Message> | undefined;
 }
 
 /** The options of `replicateCluster`. */

@@ -113,10 +113,12 @@ function checkOptionalMembers<Data>(store: ClusterStore<Data>): void {
   for (const name of ['changes', 'watch', 'share', 'replaceState'] as const) {
     if (store[name] !== undefined) checkFunction(`store.${name}`, store[name]);
   }
+  if (typeof (store.keepsTags ?? false) !== 'boolean')
+    refuseArgument('store.keepsTags', store.keepsTags, 'true or false');
   if (store.topicsAtOnce !== undefined) checkInteger('store.topicsAtOnce', store.topicsAtOnce, 1);
 }
 
-function checkClusterName(label: string, name: string, owner: string): void {
+export function checkClusterName(label: string, name: string, owner: string): void {
   if (typeof name === 'string' && CLUSTER_NAME.test(name)) return;
   refuseArgument(label, name, `the name of ${owner}: a text of 1..900 characters, without NUL or a lone surrogate`);
 }

@@ -67,11 +67,11 @@ export class WorkAttempt {
         checkText('the key', key);
         this.#draft.records.set(key, null);
       },
-      append: async (segmentId, batches, origin) => {
+      append: async (segmentId, batches, origin, tags) => {
         checkSegmentId(segmentId);
         checkText('the origin', origin);
         checkBatches(batches);
-        if (batches.length > 0) this.#draft.parts.push(pack({ segmentId, origin }, batches));
+        if (batches.length > 0) this.#draft.parts.push(pack({ segmentId, origin }, batches, [], tags));
       },
       createTopic: (generation, layout) =>
         this.#saveRow({ exists: true, generation: checkGeneration(generation), ...columnsOf(layout) }),

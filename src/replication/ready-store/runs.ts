@@ -1,7 +1,6 @@
 /**
  * Packs batches into runs, and unpacks them. A run is a row of frames. A frame has, in big-endian order: the length of its batch (4 bytes),
- * the two hashes of its stamp (2 bytes each), the length of a text (2 bytes), that text, and the batch. This version writes no text, and
- * passes over one that it reads.
+ * the two hashes of its stamp (2 bytes each), the length of its tag (2 bytes), that tag in ASCII, and the batch. Only copies have tags.
  */
 import { ANY_BUCKET } from '../../modules/fit-checks/internal.js';
 import type { SegmentBacklog, SegmentRead, Stamp, StoredBatch, TopicFacts } from '../index.js';
@@ -9,18 +8,21 @@ import type { Part, RunsBacklog, RunsPage, RunsQuery } from './database.js';
 import { positionOf, timeOf } from './positions.js';
 
 export const HEADER_BYTES = 10;
-const AT = { stampMin: 4, stampMax: 6, textLength: 8 };
+const AT = { stampMin: 4, stampMax: 6, tagLength: 8 };
 /** Such a run fits into one page of PostgreSQL, and a read of one batch stays small. A larger batch is a run of its own. */
 const RUN_BYTES = 7_900;
 const NO_DATA = new Uint8Array();
 
-/** `stamps` has the stamp of each batch, or is empty. */
+/** `stamps` and `tags` have one element for each batch, or are empty. */
 export function pack(
   place: Pick<Part, 'segmentId' | 'origin'>,
   batches: readonly Uint8Array[],
   stamps: readonly Stamp[] = [],
+  tags: readonly string[] = [],
 ): Part {
-  const frames = Buffer.allocUnsafe(batches.reduce((sum, batch) => sum + HEADER_BYTES + batch.length, 0));
+  const frames = Buffer.allocUnsafe(
+    batches.reduce((sum, batch, i) => sum + HEADER_BYTES + (tags[i]?.length ?? 0) + batch.length, 0),
+  );
   const view = viewOf(frames);
   const runs: [number, number][] = [];
   let offset = 0;
@@ -29,9 +31,11 @@ export function pack(
     view.setUint32(offset, batch.length);
     view.setUint16(offset + AT.stampMin, min);
     view.setUint16(offset + AT.stampMax, max);
-    view.setUint16(offset + AT.textLength, 0);
-    frames.set(batch, offset + HEADER_BYTES);
-    const frameBytes = HEADER_BYTES + batch.length;
+    const tag = tags[i] ?? '';
+    frames.writeUInt16BE(tag.length, offset + AT.tagLength);
+    if (tag !== '') frames.write(tag, offset + HEADER_BYTES, 'latin1');
+    frames.set(batch, offset + HEADER_BYTES + tag.length);
+    const frameBytes = HEADER_BYTES + tag.length + batch.length;
     offset += frameBytes;
 
     const run = runs.at(-1);
@@ -69,7 +73,8 @@ export function unpack(page: RunsPage, query: RunsQuery, factsAtEnd?: TopicFacts
       const isFull = batches.length >= query.maxBatches || (bytes > query.maxBytes && batches.length > 0);
       if (isFull) return { batches, deletedUpTo };
       const stamp = hasFrames ? reader.stamp : undefined;
-      batches.push({ position: positionOf(number), data, isCopy, life: life ?? undefined, stamp });
+      const tag = hasFrames && isCopy ? reader.tag : undefined;
+      batches.push({ position: positionOf(number), data, isCopy, life: life ?? undefined, tag, stamp });
     }
   }
   return { batches, deletedUpTo, factsAtEnd };
@@ -91,19 +96,21 @@ export function backlogAfter(backlog: RunsBacklog | null, after: number): Segmen
 
 class FrameReader {
   readonly #view: DataView;
+  readonly #bytes: Buffer;
   #start = 0;
   #dataStart = 0;
   #end = 0;
 
   constructor(frames: Uint8Array) {
     this.#view = viewOf(frames);
+    this.#bytes = Buffer.from(frames.buffer, frames.byteOffset, frames.byteLength);
   }
 
   /** Moves to the next frame. Returns false at the end. */
   next(): boolean {
     if (this.#end === this.#view.byteLength) return false;
     this.#start = this.#end;
-    this.#dataStart = this.#start + HEADER_BYTES + this.#view.getUint16(this.#start + AT.textLength);
+    this.#dataStart = this.#start + HEADER_BYTES + this.#view.getUint16(this.#start + AT.tagLength);
     this.#end = this.#dataStart + this.#view.getUint32(this.#start);
     return true;
   }
@@ -111,6 +118,10 @@ class FrameReader {
   get data(): Uint8Array {
     const { buffer, byteOffset } = this.#view;
     return new Uint8Array(buffer, byteOffset + this.#dataStart, this.#end - this.#dataStart);
+  }
+
+  get tag(): string {
+    return this.#bytes.toString('latin1', this.#start + HEADER_BYTES, this.#dataStart);
   }
 
   get stamp(): Stamp | undefined {

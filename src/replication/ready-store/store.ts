@@ -41,6 +41,7 @@ export function storeOn<Message extends MessageHashes>(
   const store: ReadyStore<Message> = {
     format: formatOf(codec),
     topicsAtOnce: TOPICS_AT_ONCE,
+    keepsTags: true,
     append: (topic, batches) => open.run(() => appends.append(topic, batches)),
     read: (topic, options = {}) => open.run(() => readForConsumer(topic, unguarded.topic(topic), options)),
     deleteOldBatches: (options) => open.run(() => deleteOldBatches(database, unguarded, options)),

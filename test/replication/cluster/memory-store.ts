@@ -1,4 +1,5 @@
 import { comparePositions, type SourcePosition } from '../../../src/modules/dedup-keys/index.js';
+import { later } from '../../../src/modules/entry/index.js';
 import type { Layout } from '../../../src/modules/layout/index.js';
 import type {
   ClusterStore,
@@ -28,6 +29,8 @@ interface MemoryTopic<Data> {
   layout: Layout | undefined;
   segments: Map<number, MemorySegment<Data>>;
   records: Map<string, string>;
+  /** The highest position in any segment. */
+  last?: SourcePosition | undefined;
 }
 
 export interface Snapshot<Data> {
@@ -37,7 +40,10 @@ export interface Snapshot<Data> {
 
 /** `commit` comes before the writes of a transaction take effect, and `committed` after that. */
 export type Call =
-  keyof TopicWrites<unknown> | Exclude<keyof ClusterStore<unknown>, 'topic' | 'topicsAtOnce'> | 'commit' | 'committed';
+  | keyof TopicWrites<unknown>
+  | Exclude<keyof ClusterStore<unknown>, 'topic' | 'topicsAtOnce' | 'keepsTags'>
+  | 'commit'
+  | 'committed';
 type Optional =
   'lastPosition' | 'backlog' | 'createTopic' | 'saveLayout' | 'deleteSegment' | 'deleteTopic' | 'saveGeneration';
 
@@ -54,6 +60,8 @@ export interface MemoryStoreOptions<Data> {
   readonly savesGenerations?: boolean;
   /** With true, the store names its life, and begins a new one at each `restore`. */
   readonly hasLives?: boolean;
+  /** With true, the store keeps the tags of copies, has lives, and begins each segment after all earlier positions of its topic. */
+  readonly keepsTags?: boolean;
   /** With true, the store has `changes`. It names no more topics than it must. */
   readonly namesChanges?: boolean;
   /** For `backlog` and the limit of a read. Default: the `length` of a batch, or 1. */
@@ -92,10 +100,12 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
   /** The number of the last change of each topic. A transaction gets its number when it commits. */
   readonly #lastChanges = new Map<string, number>();
 
+  readonly keepsTags: boolean | undefined;
   readonly listGenerations?: () => Promise<readonly TopicId[]>;
   readonly changes?: (since: string | undefined) => Promise<StoreChanges>;
 
   constructor(private readonly options: MemoryStoreOptions<Data> = {}) {
+    this.keepsTags = options.keepsTags;
     this.beginLife();
     if (options.namesChanges) this.changes = (since) => this.#call('changes', undefined, () => this.#changes(since));
     if (!options.savesGenerations) return;
@@ -110,7 +120,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
 
   /** Does nothing without the option `hasLives`. */
   beginLife(): void {
-    if (this.options.hasLives) this.life = `life${++lives}`;
+    if (this.options.hasLives || this.options.keepsTags) this.life = `life${++lives}`;
   }
 
   create(name: string, layout?: Layout): TopicId {
@@ -137,7 +147,7 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
     checkActive(topic, segmentId);
     this.#undisturbed.delete(name);
     this.#noteChange(name);
-    return this.#append(topic, segmentId, data, undefined, stamp);
+    return this.#append(topic, segmentId, data, { stamp });
   }
 
   /** Replaces the layout without the replication, so no window is inherited. */
@@ -301,12 +311,12 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
         this.#call('keys', name, () =>
           [...(draft.topic?.records.keys() ?? [])].filter((key) => key.startsWith(prefix)),
         ),
-      append: (segmentId, batches, origin) =>
+      append: (segmentId, batches, origin, tags) =>
         this.#call('append', name, () => {
           checkActive(existing(), segmentId);
           draft.hasCopies = true;
           draft.appends.push((topic) => {
-            for (const data of batches) this.#append(topic, segmentId, data, origin);
+            for (const [i, data] of batches.entries()) this.#append(topic, segmentId, data, { origin, tag: tags?.[i] });
           });
         }),
       ...(reasonToReject && {
@@ -355,12 +365,26 @@ export class MemoryStore<Data> implements ClusterStore<Data> {
     return work();
   }
 
-  #append(topic: MemoryTopic<Data>, segmentId: number, data: Data, origin?: string, stamp?: Stamp): SourcePosition {
+  #append(
+    topic: MemoryTopic<Data>,
+    segmentId: number,
+    data: Data,
+    { origin, stamp, tag }: Partial<MemoryBatch<Data>>,
+  ): SourcePosition {
     const segment = segmentOf(topic, segmentId);
     const atMs = this.options.now?.() ?? 1;
-    const position = nextPosition(segment.last, atMs + this.skewMs);
+    const position = nextPosition(segment.last ?? (this.keepsTags ? topic.last : undefined), atMs + this.skewMs);
+    topic.last = later(topic.last, position);
     segment.last = position;
-    const batch = { position, data, isCopy: origin !== undefined, origin, atMs, stamp };
+    const batch = {
+      position,
+      data,
+      isCopy: origin !== undefined,
+      origin,
+      atMs,
+      stamp,
+      ...(tag !== undefined && { tag }),
+    };
     segment.batches.push(batch.isCopy || this.life === undefined ? batch : { ...batch, life: this.life });
     return position;
   }

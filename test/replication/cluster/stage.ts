@@ -78,7 +78,7 @@ export class StageCluster {
   ) {
     const now = () => stage.time.nowMs;
     this.store = new MemoryStore({ now, ...storeOptions });
-    this.receiver = createReceiver(this.store, { cluster: name, now });
+    this.receiver = createReceiver(this.store, { cluster: name, now, format: FORMAT });
   }
 
   get replication(): ClusterReplication<string> {

@@ -28,6 +28,7 @@ export interface LayoutsClock {
 
 export interface LayoutsOptions {
   readonly access: Pick<StoreAccess<unknown>, 'run'>;
+  readonly keepsTags?: boolean | undefined;
   readonly cluster: string;
   readonly caps: Caps;
   readonly now: Now;

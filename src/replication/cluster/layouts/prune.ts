@@ -1,7 +1,9 @@
 /** Removes the sealed segments that neither a peer nor a consumer needs. */
 
+import { Frontier } from '../../../modules/dedup-keys/index.js';
 import { IsthmusError, refuseArgument, show } from '../../../modules/errors.js';
 import { canPrune, type Layout, pruneSegment, type Segment } from '../../../modules/layout/index.js';
+import { addPruned, ownPlacesOf } from '../origins/index.js';
 import { readFacts, readKeys, segmentPrefix } from '../records.js';
 import type { IsConsumed } from '../replication.js';
 import type { TopicWrites } from '../store.js';
@@ -12,7 +14,7 @@ import { saveLayout } from './stored.js';
 /** Returns the ids of the removed segments. `isConsumed` runs before the transaction, so it may use the store too. */
 export async function prune(
   calls: StoreCalls,
-  options: Pick<LayoutsOptions, 'isDrained'>,
+  options: Pick<LayoutsOptions, 'isDrained' | 'cluster'>,
   name: string,
   isConsumed: IsConsumed,
 ): Promise<readonly number[]> {
@@ -30,14 +32,22 @@ export async function prune(
   }
   const isFinished = (segment: Segment) =>
     canPrune(segment, [consumed.get(segment.segmentId) === segment.createdAtMs]) && isDrained(segment);
-  if (withoutFinished(layout, isFinished).ids.length === 0) return [];
+  const { ids } = withoutFinished(layout, isFinished);
+  if (ids.length === 0) return [];
+  // A consumer that has not read these own batches must learn of that.
+  const own = new Map<number, Frontier>();
+  for (const segmentId of calls.keepsTags ? ids : []) {
+    const segment = layout.segments.get(segmentId) as Segment;
+    own.set(segmentId, await calls.read(name, (topic) => ownPlacesOf(topic, options.cluster, segment)));
+  }
 
   return calls.write(name, async (topic) => {
     const facts = await readFacts(topic);
     if (facts.generation !== generation || facts.layout === undefined) return [];
-    const pruned = withoutFinished(facts.layout, isFinished);
+    const pruned = withoutFinished(facts.layout, (segment) => ids.includes(segment.segmentId) && isFinished(segment));
     if (pruned.ids.length > 0) await saveLayout(topic, pruned.layout);
     for (const segmentId of pruned.ids) await deleteSegment(topic, segmentId);
+    await addPruned(topic, Frontier.of(pruned.ids.flatMap((segmentId) => own.get(segmentId)?.places() ?? [])));
     return pruned.ids;
   });
 }

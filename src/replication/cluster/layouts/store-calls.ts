@@ -4,11 +4,16 @@ import type { ClusterStore, TopicReads, TopicWork } from '../store.js';
 import type { LayoutsOptions } from './options.js';
 
 export interface StoreCalls {
+  readonly keepsTags: boolean;
   read<Result>(name: string, work: (topic: TopicReads<unknown>) => Promise<Result>): Promise<Result>;
   write<Result>(name: string, work: TopicWork<unknown, Result>): Promise<Result>;
 }
 
-export function storeCallsOf({ access, clock }: Pick<LayoutsOptions, 'access' | 'clock'>): StoreCalls {
+export function storeCallsOf({
+  access,
+  clock,
+  keepsTags,
+}: Pick<LayoutsOptions, 'access' | 'clock' | 'keepsTags'>): StoreCalls {
   async function call<Result>(
     what: string,
     topic: string,
@@ -20,6 +25,7 @@ export function storeCallsOf({ access, clock }: Pick<LayoutsOptions, 'access' | 
   }
 
   return {
+    keepsTags: keepsTags === true,
     read: (name, work) => call('the read of the layout', name, (store) => work(store.topic(name))),
     write: (name, work) => call('the transaction for the layout', name, (store) => inTransaction(store, name, work)),
   };

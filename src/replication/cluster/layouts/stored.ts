@@ -3,6 +3,7 @@ import { checkFunctions, checkInteger, checkVersion, IsthmusError, show } from '
 import { hasShape, type Layout } from '../../../modules/layout/index.js';
 import { type ColdMarks, checkMarks, equalMarks, NO_MARKS } from '../../../modules/merge-rule/internal.js';
 import { type DedupSnapshot, inheritedWindows, type StoredWindow } from '../../send-queue/index.js';
+import { inheritStocks } from '../origins/index.js';
 import { readFacts, readKeys, readRecord, windowKey, windowPrefix } from '../records.js';
 import type { TopicReads, TopicWrites } from '../store.js';
 import { isSameLayout } from './decisions.js';
@@ -58,6 +59,7 @@ export async function saveChange(
   known: Omit<Stored, 'term'>,
   layouts: readonly Layout[],
   coldMarks: ColdMarks,
+  keepsTags: boolean,
 ): Promise<void> {
   const stored = await readStored(topic);
   if (stored?.generation !== known.generation || !isSameLayout(stored.layout, known.layout)) throw new Conflict();
@@ -65,6 +67,7 @@ export async function saveChange(
   for (const after of layouts) {
     await saveLayout(topic, after);
     await inheritWindows(topic, before, after);
+    if (keepsTags) await inheritStocks(topic, before, after);
     before = after;
   }
   if (!equalMarks(coldMarks, known.coldMarks)) await putRecord(topic, { ...stored, coldMarks });

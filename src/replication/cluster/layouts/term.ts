@@ -109,7 +109,7 @@ export class Term {
     const { name, generation } = this.topic;
     const known = { generation, layout: basis, coldMarks: this.#state.manualMarks };
     if (layouts.length === 0 && equalMarks(state.manualMarks, known.coldMarks)) return;
-    await this.calls.write(name, (topic) => saveChange(topic, known, layouts, state.manualMarks));
+    await this.calls.write(name, (topic) => saveChange(topic, known, layouts, state.manualMarks, this.calls.keepsTags));
   }
 
   #adopt({ state, layouts, effects }: Decision): void {

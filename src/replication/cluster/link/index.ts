@@ -2,3 +2,4 @@
 export type { DestinationEvents, LinkDestination, RejectedCopy } from './destination.js';
 export type { LinkClock, LinkOptions, LinkState } from './options.js';
 export { PeerLink } from './peer-link.js';
+export type { RefillLoad } from './refill-work.js';

@@ -3,11 +3,23 @@ import type { PeerState } from '../../../modules/merge-rule/internal.js';
 import type { DescribedSource } from '../../send-queue/index.js';
 import { REQUESTS_IN_FLIGHT, RequestSize } from '../../send-queue/internal.js';
 import type { TopicId } from '../store.js';
-import type { Changed, Creation, Described, Exchanged, Failed, Job, Listed, ListJob, Refusal } from '../wire/index.js';
+import type {
+  Changed,
+  Creation,
+  Described,
+  Exchanged,
+  Failed,
+  Job,
+  Listed,
+  ListJob,
+  RefillJob,
+  Refusal,
+} from '../wire/index.js';
 import { ByteRate } from './byte-rate.js';
 import { type Carrier, type DestinationEvents, describeJob, LinkDestination, WITHDRAWN } from './destination.js';
 import { Gate } from './gate.js';
 import type { LinkOptions, LinkState } from './options.js';
+import { type RefillAnswer, type RefillLoad, RefillWork } from './refill-work.js';
 import { RequestLane } from './request-lane.js';
 import { Transport } from './transport.js';
 import { Flow, SmallWork, type Work } from './work.js';
@@ -83,6 +95,16 @@ export class PeerLink<Data> {
 
   exchange({ name, generation }: TopicId, state: PeerState): Promise<Exchanged | Refusal | Failed> {
     return this.#ask(this.#copies, { kind: 'exchange', topic: name, generation, state });
+  }
+
+  refill(job: RefillJob, load: RefillLoad<Data>): Promise<RefillAnswer> {
+    const lane = load.batches.length > 0 ? this.#copies : this.#checks;
+    return this.#submit<RefillAnswer>(lane, (onDone) => new RefillWork(job, load, onDone));
+  }
+
+  /** The caller of a refill must not wait for the end of an outage or a pause. A request under way may still take effect. */
+  withdrawRefills(): void {
+    for (const work of this.#open) if (work instanceof RefillWork) work.fail(WITHDRAWN);
   }
 
   listGenerations(page: Omit<ListJob, 'kind'>): Promise<Listed | Failed> {

@@ -19,8 +19,10 @@ import {
   type LoadedJob,
   type Refusal,
   runOf,
+  runWithPositions,
   type Stored,
   type StoreJob,
+  type Tagging,
 } from '../wire/index.js';
 import { BACKLOG_BYTES } from './options.js';
 import type { Flow, Slice, Work } from './work.js';
@@ -37,6 +39,8 @@ export interface Copied {
 }
 
 export interface StoreEvents {
+  /** Asked each time that a slice is sent. */
+  tagging(): Tagging | undefined;
   /** The last slice is on its way, or will never be. It can be called again. */
   onSent(): void;
   /** The peer has answered `duplicate`, because it has this copy. */
@@ -95,7 +99,11 @@ export class StoreWork<Data> implements Work<Data> {
     if (bytes >= this.bytes) this.events.onSent();
     const patience = bytes >= BACKLOG_BYTES ? true : 'briefly';
     const mayWait = this.#isEarly ? patience : undefined;
-    return { job: { ...this.#job, runs: runs.map(runOf), mayWait }, batches };
+    const tagging = this.events.tagging();
+    return {
+      job: { ...this.#job, ...tagging, runs: runs.map(tagging === undefined ? runOf : runWithPositions), mayWait },
+      batches,
+    };
   }
 
   take(answer: Answer, slice: Slice<Data>): void {

@@ -51,7 +51,7 @@ const ANSWER_BYTES = 128;
 export class SmallWork<Data, Result> implements Work<Data> {
   readonly number: number;
   readonly bytes: number;
-  readonly hasCopies = false;
+  readonly hasCopies: boolean = false;
   isDone = false;
 
   constructor(

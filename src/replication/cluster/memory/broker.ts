@@ -71,7 +71,7 @@ export class MemoryBroker {
     const hashed = decode(messages);
     await this.#store.transaction(name, async (topic) => {
       const parts = planParts(hashed, FULL_RANGE, { cluster: 'memory', active: existingLayout(name, topic).active });
-      for (const part of parts) topic.add(part.segmentId, [encode(part.messages)], false);
+      for (const part of parts) topic.add(part.segmentId, [encode(part.messages)]);
     });
   }
 

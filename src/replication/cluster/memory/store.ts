@@ -17,6 +17,7 @@ function newLife(now: Now): string {
 }
 
 export class StoreInMemory implements ClusterStore<MemoryBatch> {
+  readonly keepsTags = true;
   readonly #topics = new Map<string, TopicInMemory>();
   readonly #life: string;
   readonly #changes: ChangeList;

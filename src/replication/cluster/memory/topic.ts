@@ -1,5 +1,6 @@
 /** One topic of a `MemoryBroker`. */
 import { comparePositions, type SourcePosition } from '../../../modules/dedup-keys/index.js';
+import { later } from '../../../modules/entry/index.js';
 import { createLayout, type Layout } from '../../../modules/layout/index.js';
 import { nextPosition, type StoredBatch } from '../../send-queue/index.js';
 import type { Now } from '../options.js';
@@ -18,6 +19,8 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
   #facts: TopicFacts = { exists: false, generation: 0 };
   #logs = new Map<number, Log>();
   #records = new Map<string, string>();
+  /** A segment begins after this position, and so after its parents. */
+  #last: SourcePosition | undefined;
 
   constructor(
     private readonly now: Now,
@@ -35,6 +38,7 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
     draft.#facts = this.#facts;
     draft.#logs = new Map(this.#logs);
     draft.#records = new Map(this.#records);
+    draft.#last = this.#last;
     return draft;
   }
 
@@ -43,14 +47,17 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
     return list.slice(0, length);
   }
 
-  add(segmentId: number, batches: readonly MemoryBatch[], isCopy: boolean): void {
+  /** The batches are copies if they have tags. */
+  add(segmentId: number, batches: readonly MemoryBatch[], tags?: readonly string[]): void {
     const { list, length } = this.#logOf(segmentId);
     // This removes the batches of a transaction that has thrown.
     list.length = length;
+    const isCopy = tags !== undefined;
     const life = isCopy ? undefined : this.life;
-    for (const data of batches) {
-      const position = nextPosition(list.at(-1)?.position, this.now());
-      list.push({ position, data, isCopy, life, stamp: stampOf(data) });
+    for (const [i, data] of batches.entries()) {
+      const position = nextPosition(list.at(-1)?.position ?? this.#last, this.now());
+      this.#last = later(this.#last, position);
+      list.push({ position, data, isCopy, life, tag: tags?.[i], stamp: stampOf(data) });
     }
     this.#logs.set(segmentId, { list, length: list.length });
     this.isChanged = true;
@@ -71,8 +78,13 @@ export class TopicInMemory implements TopicWrites<MemoryBatch> {
     return { batches: list.slice(start, Math.min(length, start + limit.maxBatches)), deletedUpTo: undefined };
   }
 
-  async append(segmentId: number, batches: readonly MemoryBatch[]): Promise<void> {
-    this.add(segmentId, batches, true);
+  async append(
+    segmentId: number,
+    batches: readonly MemoryBatch[],
+    _origin: string,
+    tags: readonly string[] = [],
+  ): Promise<void> {
+    this.add(segmentId, batches, tags);
   }
 
   async get(key: string): Promise<string | undefined> {

@@ -98,6 +98,12 @@ export class Peers<Data> {
     return this.#record.state === undefined ? undefined : this.#knownNames();
   }
 
+  /** The names that `remove` has removed, and that have not joined again. */
+  removedNames(): string[] {
+    const { state } = this.#record;
+    return state?.formerPeers.filter((name) => isRemoved(state, name)) ?? [];
+  }
+
   /** True if each peer has a sender, so that the senders alone decide what may be deleted. */
   mayDelete(): boolean {
     return this.names()?.every((name) => this.#given.get(name)?.isSending) ?? false;
@@ -175,8 +181,7 @@ export class Peers<Data> {
       const [isGiven, lacksRule] = [given !== undefined, given?.lacksRule === true];
       return { name, isGiven, lacksRule, joinFailure, openTopics, skippedBatches, losses, sinceLossMs };
     });
-    const removedPeers = state?.formerPeers.filter((name) => isRemoved(state, name)) ?? [];
-    return { isLoaded: state !== undefined, failure, peers, removedPeers };
+    return { isLoaded: state !== undefined, failure, peers, removedPeers: this.removedNames() };
   }
 
   #knownNames(): string[] {

@@ -35,7 +35,7 @@ export class Incoming {
   }
 
   takeAnswer(job: Job, answer: Answer, nowMs: number): void {
-    const copies = job.kind === 'store' && answer.type === 'stored' ? newCopiesOf(job, answer) : 0;
+    const copies = newCopiesOf(job, answer);
     this.#storedCopies += copies;
     if (copies > 0) this.#lastStoredAtMs = nowMs;
     const reason = reasonOfRefusal(job, answer);

@@ -1,6 +1,6 @@
 /** Keeps a store that does not mark its copies from sending each message back and forth for ever. */
 import type { SourcePosition } from '../../../modules/entry/index.js';
-import { IsthmusError } from '../../../modules/errors.js';
+import { IsthmusError, show } from '../../../modules/errors.js';
 import { nextPosition } from '../../send-queue/index.js';
 import { ONE_BATCH, readSegment } from '../records.js';
 import type { TopicReads, TopicWrites } from '../store.js';
@@ -30,10 +30,19 @@ export class FirstJobAlone {
   }
 }
 
-/** Runs `append`, and throws if its first copy comes back as a batch of a local producer. It never reads a whole segment to find that copy. */
+interface FirstCopy<Data> {
+  readonly store: object;
+  readonly topic: TopicWrites<Data>;
+  readonly segmentId: number;
+  readonly tag: string | undefined;
+}
+
+/**
+ * Runs `append`, and throws if its first copy comes back as a batch of a local producer, or without its tag. It never reads a whole segment to
+ * find that copy.
+ */
 export async function checkMarked<Data>(
-  { store, topic }: { readonly store: object; readonly topic: TopicWrites<Data> },
-  segmentId: number,
+  { store, topic, segmentId, tag }: FirstCopy<Data>,
   nowMs: number,
   append: () => Promise<unknown>,
 ): Promise<void> {
@@ -46,6 +55,10 @@ export async function checkMarked<Data>(
   const isEnd = (await next()) === undefined;
   await append();
   const copy = isEnd ? await next() : undefined;
+  if (copy?.isCopy === true && tag && copy.tag !== tag) {
+    const rule = `must be ${show(tag)}, as append has got it, because the store has keepsTags`;
+    throw new IsthmusError('invalidState', `read returns the tag ${show(copy.tag)} for a copy: ${rule}`);
+  }
   if (copy?.isCopy === true) MARKING.add(store);
   if (copy?.isCopy === false) {
     const rule = 'must be true, or the clusters would send it back and forth for ever';

@@ -1,8 +1,10 @@
 /** Says what the answer to a job means for the status of the receiver. */
-import type { Answer, Job, Refusal, Stored, StoreJob } from '../wire/index.js';
+import type { Answer, Job, Refusal } from '../wire/index.js';
 
-export function newCopiesOf({ runs }: StoreJob, { answers }: Stored): number {
-  return runs.reduce((sum, { count = 1 }, index) => (answers[index] === 'stored' ? sum + count : sum), 0);
+export function newCopiesOf(job: Job, answer: Answer): number {
+  if (answer.type === 'refilled') return answer.state === 'stored' ? answer.copies : 0;
+  if (job.kind !== 'store' || answer.type !== 'stored') return 0;
+  return job.runs.reduce((sum, { count = 1 }, index) => (answer.answers[index] === 'stored' ? sum + count : sum), 0);
 }
 
 /** Returns undefined for a success, and for the answers that occur between healthy clusters. */
@@ -19,6 +21,7 @@ export function reasonOfRefusal(job: Job, answer: Answer): string | undefined {
     case 'otherGeneration':
       // After a brief question, the sender asks again, and offers to create the topic.
       if (job.kind === 'describe' && job.isBrief && answer.type === 'missing') return undefined;
+      if (job.kind === 'refill' && job.create === undefined && answer.type === 'missing') return undefined;
       return 'generation' in job ? describeMismatch(job.generation, answer) : undefined;
     default:
       return undefined;

@@ -2,10 +2,12 @@
 
 import { isAfter, later, parseSourcePosition, type SourcePosition } from '../../../modules/entry/index.js';
 import { checkFunctions, refuseArgument } from '../../../modules/errors.js';
+import type { Segment } from '../../../modules/layout/index.js';
 import type { DedupSnapshot } from '../../send-queue/index.js';
 import { lifeIn, textOf } from '../../send-queue/internal.js';
+import { putStock, readStock } from '../origins/index.js';
 import { inTransaction, layoutOf, readFacts, readRecord, windowKey } from '../records.js';
-import type { ClusterStore, TopicWrites } from '../store.js';
+import type { TopicWrites } from '../store.js';
 import { type LifeCopy, type Refusal, type Stored, type StoreJob, shortened } from '../wire/index.js';
 import { admitRuns, checkedRuns, type LoadedRun, type RunsAdmission } from './admit-runs.js';
 import { refusalOf } from './generations.js';
@@ -13,13 +15,14 @@ import { lastCopyIn } from './last-copy.js';
 import { replaceLastLife } from './last-life.js';
 import { checkMarked } from './marked-copies.js';
 import { removeOldLives } from './old-lives.js';
+import { type NewCopies, tagCopies } from './tag-copies.js';
+import type { Taker } from './take-refill.js';
 
 export async function storeCopies<Data>(
-  store: ClusterStore<Data>,
+  { store, codec, now }: Taker<Data>,
   job: StoreJob,
   batches: readonly Data[],
   origin: string,
-  now: () => number,
 ): Promise<Stored | Refusal> {
   const checked = checkedRuns(job, batches);
   const { producer } = job.request;
@@ -43,10 +46,18 @@ export async function storeCopies<Data>(
     const rejection = await findRejection(topic, newRunsOf(ofAll));
     const admission = rejection === undefined ? ofAll : admitRuns(checked, rejection.runIndex, layout, windows);
     let earlierLife: LifeCopy | undefined;
-    for (const [segmentId, ofSegment] of batchesBySegment(newRunsOf(admission))) {
-      const isFirstCopy = windows.get(windowKey(segmentId, producer)) === undefined;
-      const append = () => topic.append(segmentId, ofSegment, origin);
-      await (isFirstCopy ? checkMarked({ store, topic }, segmentId, now(), append) : append());
+    const loadedRuns = newRunsOf(admission).filter((run) => run.batches.length > 0);
+    for (const [segmentId, runs] of Map.groupBy(loadedRuns, (run) => run.segmentId)) {
+      const window = windows.get(windowKey(segmentId, producer));
+      const isFirstCopy = window === undefined;
+      const segment = layout.segments.get(segmentId) as Segment;
+      const copies: NewCopies<Data> = store.keepsTags
+        ? tagCopies({ job, origin, codec }, { segment, window, stock: await readStock(topic, segmentId) }, runs)
+        : { batches: runs.flatMap((run) => run.batches) };
+      const append = () => topic.append(segmentId, copies.batches, origin, copies.tags);
+      const place = { store, topic, segmentId, tag: copies.tags?.[0] };
+      if (copies.batches.length > 0) await (isFirstCopy ? checkMarked(place, now(), append) : append());
+      if (copies.stock !== undefined) await putStock(topic, segmentId, copies.stock);
       if (!isFirstCopy || lifeIn(producer) === undefined) continue;
       if (deletedUpTo !== undefined) await removeOldLives(topic, segmentId, producer, deletedUpTo);
       const position = textOf(lastCopyIn(admission.windows.get(segmentId), producer));
@@ -73,17 +84,6 @@ function unnamedCopyIn(
   const last = lastCopyIn(windows.get(windowKey(run.segmentId, producer)), producer);
   const { previous } = run.offer;
   return isAfter(last, typeof previous === 'string' ? parseSourcePosition(previous) : undefined) ? last : undefined;
-}
-
-function batchesBySegment<Data>(runs: readonly LoadedRun<Data>[]): Map<number, Data[]> {
-  const bySegment = new Map<number, Data[]>();
-  for (const { segmentId, batches } of runs) {
-    if (batches.length === 0) continue;
-    const ofSegment = bySegment.get(segmentId) ?? [];
-    bySegment.set(segmentId, ofSegment);
-    for (const batch of batches) ofSegment.push(batch);
-  }
-  return bySegment;
 }
 
 /** Asks only about new batches, because a batch that is already stored must be confirmed. */

@@ -54,6 +54,7 @@ async function answerJob<Data>(
   switch (job.kind) {
     case 'describe':
     case 'store':
+    case 'refill':
     case 'exchange':
       try {
         return partFor(job.topic, parts, ownerOf).add(job, loaded.batches);

@@ -14,6 +14,8 @@ export interface TopicHooks {
   hasAllPeers(): boolean;
   /** How far the receiver of this process is behind with the jobs of its peers. */
   receiverDelayMs(): number;
+  /** The peers whose rules admit the topic. */
+  audienceOf(topic: string): readonly string[];
   onLoss(peer: string): void;
   /** A topic is new, has come into the share of this node, or a read has shown another layout. Reads can overtake each other. */
   onTopic(topic: TopicId, layout: Layout | undefined): void;

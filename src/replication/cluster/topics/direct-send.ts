@@ -94,6 +94,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     this.openedAtMs = context.clock.nowMs;
     this.#destination = sender.link.destination(topic.idInLife, {
       creation: () => this.#creation,
+      tagging: () => sender.taggingOf(topic),
       onDescribed: (described) => context.hooks.onDescribed(topic.id, topic.layout, sender.name, described),
       onRefused: (refusal) => pair.takeRefusal(refusal),
       onDuplicate: (producer, lastCopy) => this.#shownCopies.set(producer, lastCopy),

@@ -1,13 +1,14 @@
 /** Sends the topics that its rule admits to one peer. */
 
 import type { SourcePosition } from '../../../modules/entry/index.js';
+import { isLegacy, type Layout } from '../../../modules/layout/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import { MemoryPool, Overtaking, REQUESTS_IN_FLIGHT } from '../../send-queue/internal.js';
 import { REFRESH_MS } from '../intervals.js';
 import { PeerLink } from '../link/index.js';
 import type { Peer, TopicRule } from '../options.js';
 import { admits } from '../topic-rule.js';
-import type { Greeting } from '../wire/index.js';
+import type { Greeting, Tagging } from '../wire/index.js';
 import { Admissions, type PairAge } from './admissions.js';
 import { Backlogs } from './backlogs.js';
 import type { Arrival, Catalog } from './catalog.js';
@@ -20,7 +21,7 @@ import { PairTally, type SenderStatus } from './pair-tally.js';
 import { PairTurns } from './pair-turns.js';
 import type { PeerCounts } from './peer-counts.js';
 import { PeerLag } from './peer-lag.js';
-import type { PeerSide } from './sides.js';
+import type { PeerSide, TopicSide } from './sides.js';
 import { TimedBudget } from './timed-budget.js';
 import type { Topic } from './topic.js';
 
@@ -54,6 +55,11 @@ interface Cluster<Data, Message extends MessageHashes> {
   readonly catalog: Catalog<Data, Message>;
   readonly poller: ChangePoller<Data, Message>;
   peerCount(): number;
+}
+
+/** A partition is among the first segments of its topic. */
+function hasPartitions({ segments }: Layout): boolean {
+  return segments.values().take(1).some(isLegacy);
 }
 
 export class PeerSender<Data, Message extends MessageHashes> {
@@ -190,6 +196,14 @@ export class PeerSender<Data, Message extends MessageHashes> {
     return this.admissions.untilStored();
   }
 
+  /** The keys of fixed partitions have no range, so their copies can have no tags. */
+  taggingOf({ id, fullLayout }: TopicSide): Tagging | undefined {
+    if (hasPartitions(fullLayout)) return undefined;
+    const { settings, hooks } = this.context;
+    const audience = { atMs: settings.now(), names: hooks.audienceOf(id.name) };
+    return this.peer.join === undefined ? { audience } : { audience, skipsHistory: true };
+  }
+
   isJoining(topic: string): boolean {
     return this.peer.isJoining?.(topic) === true;
   }
@@ -264,6 +278,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
       this.turns.schedule();
     } else {
       for (const pair of this.turns.open) pair.interrupt();
+      this.link.withdrawRefills();
     }
   }
 }

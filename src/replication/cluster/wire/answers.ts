@@ -8,7 +8,7 @@ import { checkProducerKey } from '../../send-queue/internal.js';
 import type { ClusterResponse } from '../options.js';
 import { checkedChanges } from '../records.js';
 import type { StoreChanges, TopicId } from '../store.js';
-import type { Job, ListJob, LoadedJob, StoreJob } from './jobs.js';
+import type { Audience, Job, ListJob, LoadedJob, StoreJob } from './jobs.js';
 import { parseVersioned, WIRE_VERSION } from './request.js';
 
 /** The peer has the topic in the sender's generation. */
@@ -45,6 +45,20 @@ export interface Stored {
   /** The time of its transaction, unless that was quick. */
   readonly slowMs?: number | undefined;
 }
+
+export type Refilled = { readonly type: 'refilled' } & (
+  | { readonly state: 'keepsNoTags' }
+  /** The receiver is the origin, and has not read all its own batches yet. Each further job goes on with that. */
+  | { readonly state: 'reading' }
+  /** It has stored nothing. `canSend` says that the sender is its peer for this topic. */
+  | {
+      readonly state: 'shown';
+      readonly frontier: string;
+      readonly audience: Audience | undefined;
+      readonly canSend?: boolean;
+    }
+  | { readonly state: 'stored'; readonly frontier: string; readonly copies: number }
+);
 
 export interface Exchanged {
   readonly type: 'exchanged';
@@ -92,11 +106,21 @@ export interface Alive {
 }
 
 export type Answer =
-  Described | Stored | Exchanged | Listed | Changed | Refusal | Failed | Alive | { readonly type: 'unknownKind' };
+  | Described
+  | Stored
+  | Refilled
+  | Exchanged
+  | Listed
+  | Changed
+  | Refusal
+  | Failed
+  | Alive
+  | { readonly type: 'unknownKind' };
 
 const SUCCESSES = {
   describe: 'described',
   store: 'stored',
+  refill: 'refilled',
   exchange: 'exchanged',
   listGenerations: 'listed',
   probe: 'alive',
@@ -178,6 +202,7 @@ function checkedAnswer(answer: Answer, job: Job): Answer {
   if (answer.type === 'alive') checkInteger('the delay of the peer', answer.delayMs);
   if (answer.type === 'changed' && answer.changes !== undefined) checkedChanges(answer.changes);
   if (answer.type === 'described') checkList('the segments of the peer', answer.segments);
+  if (answer.type === 'refilled' && answer.state === 'stored') checkInteger('the number of copies', answer.copies);
   if (answer.type === 'stored' && job.kind === 'store') checkStored(answer, job);
   if (answer.type === 'listed' && job.kind === 'listGenerations') return checkedPage(answer, job);
   return answer.type === 'exchanged' ? checkedExchange(answer) : answer;

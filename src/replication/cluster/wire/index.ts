@@ -2,6 +2,7 @@
 export * from './answers.js';
 export * from './creation.js';
 export type * from './jobs.js';
+export * from './positions.js';
 export * from './request.js';
 export * from './response-room.js';
 export * from './runs.js';

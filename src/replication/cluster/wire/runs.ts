@@ -9,6 +9,8 @@ export interface Run extends Omit<RequestedCopy<unknown>, 'data'> {
   readonly count?: number;
   /** The position of the first batch, if there are several. */
   readonly first?: string;
+  /** In a job with an audience: the position of each batch, if there are several. */
+  readonly positions?: readonly (string | number)[];
 }
 
 export function runOf({ batches, ...run }: CopyRun<unknown>): Run {

@@ -132,6 +132,7 @@ export class Nodes {
       resume: (peer, topic) => onAny((node) => node.resume(peer, topic)),
       skip: (batch) => ownerOf(batch.topic.name).replication.skip(batch),
       changeLayout: (topic, operation) => ownerOf(topic).replication.changeLayout(topic, operation),
+      sendCopiesOf: (origin, options) => onAny((node) => node.sendCopiesOf(origin, options)),
       untilCopied: (write, options) => onAny((node) => node.untilCopied(write, options)),
       untilAllCopied: (options) => onAny((node) => node.untilAllCopied(options)),
       deletableUpTo: (topic, segmentId) =>

@@ -1,0 +1,92 @@
+/** The record of a segment that says which copies it and its ancestors have stored. It outlasts those copies. */
+import { Frontier, type OriginPlace } from '../../../modules/dedup-keys/internal.js';
+import { checkList, checkVersion } from '../../../modules/errors.js';
+import type { Layout } from '../../../modules/layout/index.js';
+import { type HashRange, intersection, overlaps } from '../../../modules/ring/index.js';
+import { readRecord, segmentPrefix } from '../records.js';
+import type { TopicReads, TopicWrites } from '../store.js';
+import { type Audience, checkedAudience, newerAudience } from './audience.js';
+
+const VERSION = 1;
+
+export interface Stock {
+  /** The places of the tagged copies, and the accepted gaps. A reader must pass them all. */
+  readonly stored: Frontier;
+  /** What other clusters than the origin have brought, also for keys that had no message. The dedup windows do not know these copies. */
+  readonly refilled: Frontier;
+  /** By origin. */
+  readonly audiences: ReadonlyMap<string, Audience>;
+}
+
+interface StockJson {
+  readonly version: number;
+  readonly stored: string;
+  readonly refilled?: string;
+  readonly audiences: readonly (readonly [string, Audience])[];
+}
+
+function stockKey(segmentId: number): string {
+  return `${segmentPrefix(segmentId)}origins`;
+}
+
+export function emptyStock(): Stock {
+  return { stored: Frontier.of(), refilled: Frontier.of(), audiences: new Map() };
+}
+
+export async function readStock(topic: Pick<TopicReads<unknown>, 'get'>, segmentId: number): Promise<Stock> {
+  const key = stockKey(segmentId);
+  const record = (await readRecord(topic, key)) as StockJson | undefined;
+  if (record === undefined) return emptyStock();
+  checkVersion(`the record ${key}`, record.version, VERSION);
+  checkList(`the audiences in the record ${key}`, record.audiences);
+  return {
+    stored: Frontier.parse(record.stored),
+    refilled: Frontier.parse(record.refilled ?? ''),
+    audiences: new Map(record.audiences.map(([origin, audience]) => [origin, checkedAudience(audience)])),
+  };
+}
+
+export function putStock(topic: Pick<TopicWrites<unknown>, 'put'>, segmentId: number, stock: Stock): Promise<unknown> {
+  const refilled = stock.refilled.compact().toString();
+  const record: StockJson = {
+    version: VERSION,
+    stored: stock.stored.compact().toString(),
+    ...(refilled !== '' && { refilled }),
+    audiences: [...stock.audiences],
+  };
+  return topic.put(stockKey(segmentId), JSON.stringify(record));
+}
+
+export function withAudience(stock: Stock, origin: string, audience: Audience | undefined): Stock {
+  return audience === undefined ? stock : { ...stock, audiences: new Map(stock.audiences).set(origin, audience) };
+}
+
+/** The places, cut to a range of keys. */
+export function frontierIn(places: readonly OriginPlace[], keys: HashRange): Frontier {
+  const near = places.filter(({ range }) => overlaps(range, keys));
+  return Frontier.of(near.map((place) => ({ ...place, range: intersection(place.range, keys) })));
+}
+
+/** Gives the new segments of a layout the stock of their parents. */
+export async function inheritStocks(topic: TopicWrites<unknown>, before: Layout, after: Layout): Promise<void> {
+  // A parent has a lower id than its children, and can be new too.
+  const created = [...after.segments.values()].filter(({ segmentId }) => !before.segments.has(segmentId));
+  for (const { segmentId, parentIds, range } of created.sort((a, b) => a.segmentId - b.segmentId)) {
+    let stock = emptyStock();
+    for (const parentId of parentIds) stock = joinStocks(stock, await readStock(topic, parentId), range);
+    const isEmpty = stock.stored.places().length === 0 && stock.audiences.size === 0;
+    if (!isEmpty) await putStock(topic, segmentId, stock);
+  }
+}
+
+function joinStocks(stock: Stock, parent: Stock, keys: HashRange): Stock {
+  let joined: Stock = {
+    ...stock,
+    stored: stock.stored.join(frontierIn(parent.stored.places(), keys)),
+    refilled: stock.refilled.join(frontierIn(parent.refilled.places(), keys)),
+  };
+  for (const [origin, audience] of parent.audiences) {
+    joined = withAudience(joined, origin, newerAudience(joined.audiences.get(origin), audience));
+  }
+  return joined;
+}

@@ -1,0 +1,123 @@
+/** Tags the copies that come from their origin, and leaves out the messages that a refill has brought already. It is pure. */
+import { DedupWindow, type OriginPlace } from '../../../modules/dedup-keys/index.js';
+import {
+  earliest,
+  isAfter,
+  parseSourcePosition,
+  positionBefore,
+  type SourcePosition,
+} from '../../../modules/entry/index.js';
+import { refuseArgument } from '../../../modules/errors.js';
+import type { Segment } from '../../../modules/layout/index.js';
+import { FULL_RANGE, intersection, overlaps } from '../../../modules/ring/index.js';
+import type { DedupSnapshot, MessageHashes } from '../../send-queue/index.js';
+import { lifeIn } from '../../send-queue/internal.js';
+import {
+  audienceWithCopies,
+  type Codec,
+  checkedAudience,
+  type Stock,
+  shortLife,
+  Tagger,
+  unseenOf,
+  withAudience,
+} from '../origins/index.js';
+import { positionsIn, type Run, type StoreJob, spansOf } from '../wire/index.js';
+import type { LoadedRun } from './admit-runs.js';
+
+export interface Arrival<Data> {
+  readonly job: StoreJob;
+  readonly origin: string;
+  readonly codec: Codec<Data, MessageHashes> | undefined;
+}
+
+/** A segment before this job. */
+export interface Target {
+  readonly segment: Segment;
+  readonly window: DedupSnapshot | undefined;
+  readonly stock: Stock;
+}
+
+export interface NewCopies<Data> {
+  readonly batches: readonly Data[];
+  readonly tags?: readonly string[];
+  /** Undefined if it has not changed. */
+  readonly stock?: Stock;
+}
+
+export function tagCopies<Data>(
+  arrival: Arrival<Data>,
+  target: Target,
+  runs: readonly LoadedRun<Data>[],
+): NewCopies<Data> {
+  const { job, origin } = arrival;
+  const { stock } = target;
+  const tagger = new Tagger<Data>(stock.stored);
+  for (const { index, batches } of runs) tagRun(arrival, target, tagger, job.runs[index] as Run, batches);
+  const { batches, tags, stored } = tagger;
+  if (job.audience === undefined) return { batches, tags };
+  const audience = audienceWithCopies(stock.audiences.get(origin), checkedAudience(job.audience));
+  return { batches, tags, stock: withAudience({ ...stock, stored }, origin, audience) };
+}
+
+function tagRun<Data>(
+  arrival: Arrival<Data>,
+  target: Target,
+  tagger: Tagger<Data>,
+  run: Run,
+  batches: readonly Data[],
+): void {
+  const { job, origin, codec } = arrival;
+  const { segment, stock } = target;
+  const { sourceRange = FULL_RANGE } = run.offer;
+  if (!overlaps(sourceRange, segment.range)) refuseArgument('the source range', sourceRange, 'a range of the segment');
+  const range = intersection(sourceRange, segment.range);
+  const life = shortLife(lifeIn(job.request.producer));
+  const placeAt = (position: SourcePosition): OriginPlace => ({ origin, life, range, position });
+  // The sender is of release 0.13.0, or has fixed partitions.
+  if (job.audience === undefined) {
+    if (stock.refilled.includes(placeAt(parseSourcePosition(run.offer.position)))) return;
+    for (const data of batches) tagger.addUntagged(data);
+    return;
+  }
+
+  const spans = spansOf(run);
+  const first = placeAt(parseSourcePosition(run.first ?? run.offer.position));
+  const unknownUpTo = unknownBefore(job, target, tagger, first);
+  const isBeyondAll = tagger.stored.lastSteps(origin, range).every(({ position }) => isAfter(first.position, position));
+  if (isBeyondAll && stock.refilled.precedes(first)) return tagger.addRun(first, spans, batches, unknownUpTo);
+
+  // Floors show that the sender has left out the messages which a parent of this segment has.
+  const hasFloors = target.window?.floors?.[job.request.producer] !== undefined;
+  for (const [i, position] of [...positionsIn(spans)].entries()) {
+    const place = placeAt(position);
+    const data = unseenOf(stock.refilled, place, batches[i] as Data, codec);
+    if (data === undefined) continue;
+    // A reader would pass a message that is new, although its position does not rise.
+    const isHidden =
+      hasFloors || !stock.refilled.precedes(place) ? tagger.stored.includes(place) : isOvertaken(tagger, place);
+    if (isHidden) tagger.addUntagged(data);
+    else tagger.add(place, data, unknownUpTo);
+  }
+}
+
+/** True if the stock has reached the place for some of its keys. */
+function isOvertaken({ stored }: Tagger<unknown>, place: OriginPlace): boolean {
+  return stored.lastSteps(place.origin, place.range).some(({ range }) => stored.includes({ ...place, range }));
+}
+
+/** Messages up to this position can exist, although the segment has no tagged copy of them. */
+function unknownBefore(
+  job: StoreJob,
+  { window, stock }: Target,
+  { stored }: Tagger<unknown>,
+  first: OriginPlace,
+): SourcePosition | undefined {
+  const watermark = window && DedupWindow.restore(window).watermark(job.request.producer);
+  if (watermark !== undefined)
+    return stock.refilled.includes({ ...first, position: watermark }) ? undefined : watermark;
+  if (stored.lastSteps(first.origin, first.range).length > 0) return undefined;
+  const before = positionBefore(first.position);
+  if (job.skipsHistory === true) return before;
+  return job.deletedUpTo === undefined ? undefined : earliest(parseSourcePosition(job.deletedUpTo), before);
+}

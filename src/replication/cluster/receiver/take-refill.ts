@@ -1,0 +1,188 @@
+/** Answers a `refill`: says what this cluster has of an origin, and stores the copies that another cluster brings of it. */
+import { Frontier, type OriginPlace } from '../../../modules/dedup-keys/index.js';
+import { checkList, IsthmusError, refuseArgument, show } from '../../../modules/errors.js';
+import { checkFit } from '../../../modules/fit-checks/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
+import { planParts } from '../../../modules/re-batcher/index.js';
+import { intersection, overlaps } from '../../../modules/ring/index.js';
+import type { MessageHashes } from '../../send-queue/index.js';
+import { createInGeneration } from '../generations/index.js';
+import {
+  type Codec,
+  checkedAudience,
+  decodeWith,
+  encodeWith,
+  frontierIn,
+  GAP_LIFE,
+  type Holdings,
+  lackedBy,
+  newerAudience,
+  parseTag,
+  putStock,
+  readHoldings,
+  readOwn,
+  refillBarOf,
+  type Stock,
+  type Tag,
+  Tagger,
+  unseenOf,
+  withAudience,
+} from '../origins/index.js';
+import { inTransaction, layoutOf, readFacts } from '../records.js';
+import type { ClusterStore, TopicWrites } from '../store.js';
+import { layoutFor, type Refill, type Refilled, type RefillJob, type Refusal } from '../wire/index.js';
+import { refusalOf } from './generations.js';
+import { canBeMerged, claimName } from './merged-names.js';
+
+/** The receiver, as the jobs with copies need it. */
+export interface Taker<Data> {
+  readonly store: ClusterStore<Data>;
+  readonly cluster: string;
+  readonly codec: Codec<Data, MessageHashes> | undefined;
+  now(): number;
+}
+
+interface Part<Data> {
+  readonly segmentId: number;
+  readonly place: OriginPlace;
+  readonly data: Data;
+}
+
+export function takeRefill<Data>(
+  taker: Taker<Data>,
+  job: RefillJob,
+  batches: readonly Data[],
+): Promise<Refilled | Refusal> {
+  const { store, cluster, codec } = taker;
+  const { origin, refill } = job;
+  if (typeof origin !== 'string' || origin === '') refuseArgument('the origin of the job', origin, 'its name');
+  if (store.keepsTags !== true) return Promise.resolve({ type: 'refilled', state: 'keepsNoTags' });
+  const tags = checkedTags(origin, refill?.tags ?? [], batches.length);
+
+  return inTransaction(store, job.topic, async (topic): Promise<Refilled | Refusal> => {
+    let facts = await readFacts(topic);
+    const refusal = refusalOf(facts, job.generation);
+    if (refusal !== undefined) {
+      if (refusal.type !== 'missing' || job.create === undefined || topic.createTopic === undefined) return refusal;
+      facts = await createInGeneration(topic, job.generation, layoutFor(job.create, taker.now()));
+    }
+    if (canBeMerged(job.topic)) await claimName(topic, { name: job.topic, generation: job.generation });
+    const layout = layoutOf(facts);
+    const own = origin === cluster ? await readOwn(topic, cluster, layout) : Frontier.of();
+    if (own === undefined) return { type: 'refilled', state: 'reading' };
+    const holdings = await readHoldings(topic, layout, origin);
+    const held = holdings.frontier.join(own);
+    const { audience } = holdings;
+    // After a restore of this cluster, the copies would leave a gap.
+    if (refill === undefined || lackedBy(held, Frontier.parse(refill.expected), origin).length > 0) {
+      return { type: 'refilled', state: 'shown', frontier: held.compact().toString(), audience };
+    }
+    const plan = new RefillPlan<Data>(layout, holdings, held, codec);
+    plan.passGaps(origin, Frontier.parse(refill.gaps));
+    for (const [i, tag] of tags.entries()) plan.take(tag, batches[i] as Data);
+    const copies = await storePlan(topic, plan, origin, refill);
+    return { type: 'refilled', state: 'stored', frontier: plan.held.compact().toString(), copies };
+  });
+}
+
+function checkedTags(origin: string, texts: readonly string[], count: number): Tag[] {
+  checkList('the tags of the job', texts);
+  if (texts.length !== count) refuseArgument('the tags of the job', texts, `one for each of its ${count} batches`);
+  const tags = texts.map(parseTag);
+  const other = tags.find((tag) => tag.origin !== origin);
+  return other === undefined ? tags : refuseArgument('the origin of a tag', other.origin, show(origin));
+}
+
+/** The new copies and stocks of all segments. It is pure. */
+class RefillPlan<Data> {
+  readonly #taggers = new Map<number, Tagger<Data>>();
+  #refilled = Frontier.of();
+
+  constructor(
+    private readonly layout: Layout,
+    private readonly holdings: Holdings,
+    public held: Frontier,
+    private readonly codec: Codec<Data, MessageHashes> | undefined,
+  ) {}
+
+  /** The next tag, or the stock, then shows the gap to each reader. */
+  passGaps(origin: string, gaps: Frontier): void {
+    const places = lackedBy(this.held, gaps, origin).map((place) => ({ ...place, life: GAP_LIFE }));
+    for (const { segmentId, range } of this.layout.active) {
+      const inSegment = frontierIn(places, range);
+      if (inSegment.places().length === 0) continue;
+      const tagger = this.#taggerOf(segmentId);
+      tagger.stored = tagger.stored.join(inSegment);
+    }
+    this.held = this.held.join(Frontier.of(places));
+  }
+
+  take(tag: Tag, batch: Data): void {
+    const bar = refillBarOf(this.held, tag);
+    if (bar.includes(tag)) return;
+    const unseen = unseenOf(bar, tag, batch, this.codec);
+    const parts = unseen === undefined ? [] : this.#partsOf(tag, unseen);
+    for (const { segmentId, place, data } of parts) this.#taggerOf(segmentId).add(place, data);
+    this.held = this.held.with(tag);
+    this.#refilled = this.#refilled.with(tag);
+  }
+
+  *changes(): Iterable<{ segmentId: number; tagger: Tagger<Data>; stock: Stock }> {
+    const refilled = this.#refilled.places();
+    for (const { segmentId, range } of this.layout.active) {
+      if (!this.#taggers.has(segmentId) && !refilled.some((place) => overlaps(place.range, range))) continue;
+      const tagger = this.#taggerOf(segmentId);
+      const stock = this.#stockOf(segmentId);
+      const changed = { stored: tagger.stored, refilled: stock.refilled.join(frontierIn(refilled, range)) };
+      yield { segmentId, tagger, stock: { ...stock, ...changed } };
+    }
+  }
+
+  /** The last part for a segment stands for the whole place. */
+  #partsOf(place: OriginPlace, data: Data): Part<Data>[] {
+    const destination = { cluster: 'destination', active: this.layout.active };
+    const fit = checkFit(place.range, destination);
+    if (fit.kind === 'verbatim') return [{ segmentId: fit.segmentId, place, data }];
+    const parts = planParts(decodeWith(this.codec, data), place.range, destination);
+    return parts.map(({ segmentId, part, rectangle, messages }, i) => {
+      const position = parts[i + 1]?.segmentId === segmentId ? { ...place.position, part } : place.position;
+      return {
+        segmentId,
+        place: { ...place, range: intersection(place.range, rectangle.range), position },
+        data: parts.length === 1 ? data : encodeWith(this.codec, messages),
+      };
+    });
+  }
+
+  #taggerOf(segmentId: number): Tagger<Data> {
+    const tagger = this.#taggers.get(segmentId) ?? new Tagger<Data>(this.#stockOf(segmentId).stored);
+    this.#taggers.set(segmentId, tagger);
+    return tagger;
+  }
+
+  #stockOf(segmentId: number): Stock {
+    return this.holdings.stocks.get(segmentId) as Stock;
+  }
+}
+
+/** Returns the number of new copies. */
+async function storePlan<Data>(
+  topic: TopicWrites<Data>,
+  plan: RefillPlan<Data>,
+  origin: string,
+  refill: Refill,
+): Promise<number> {
+  const sent = refill.audience && checkedAudience(refill.audience);
+  let copies = 0;
+  for (const { segmentId, tagger, stock } of plan.changes()) {
+    const { batches, tags } = tagger;
+    for (const batch of batches) {
+      const reason = await topic.reasonToReject?.(batch);
+      if (typeof reason === 'string') throw new IsthmusError('invalidArgument', `the store rejects a batch: ${reason}`);
+    }
+    if (batches.length > 0) await topic.append(segmentId, batches, origin, tags);
+    await putStock(topic, segmentId, withAudience(stock, origin, newerAudience(stock.audiences.get(origin), sent)));
+    copies += batches.length;
+  }
+  return copies;
+}

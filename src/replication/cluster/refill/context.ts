@@ -1,0 +1,81 @@
+/** What the refills and the comparisons need from the replication. */
+import { Frontier } from '../../../modules/dedup-keys/index.js';
+import type { Layout } from '../../../modules/layout/index.js';
+import type { ClusterClock } from '../clock.js';
+import type { PeerLink, RefillLoad } from '../link/index.js';
+import type { TopicRule } from '../options.js';
+import { type Audience, readHoldings } from '../origins/index.js';
+import { layoutOf, readFacts } from '../records.js';
+import type { ClusterSettings } from '../settings.js';
+import type { TopicFacts, TopicId } from '../store.js';
+import type { StoreAccess } from '../store-access.js';
+import { admits } from '../topic-rule.js';
+import { describeRefusal, isRefusal, type Refilled, type RefillJob, type Refusal } from '../wire/index.js';
+
+export interface RefillPeer<Data> {
+  readonly name: string;
+  readonly link: PeerLink<Data>;
+  readonly rule: TopicRule | undefined;
+  readonly isRunning: boolean;
+  readonly isClosed: boolean;
+  /** How often it has begun to run: at first, and after each outage or pause. */
+  readonly starts: number;
+  isTopicPaused(name: string): boolean;
+}
+
+export interface RefillContext<Data> {
+  readonly clock: ClusterClock;
+  readonly access: StoreAccess<Data>;
+  readonly settings: ClusterSettings;
+  readonly senders: ReadonlyMap<string, RefillPeer<Data>>;
+  sizeOf(data: Data): number;
+}
+
+/** What this cluster has had of one origin in a topic. */
+export interface Had {
+  readonly topic: TopicId;
+  readonly origin: string;
+  readonly facts: TopicFacts;
+  readonly layout: Layout;
+  readonly frontier: Frontier;
+  readonly audience: Audience | undefined;
+}
+
+/** Returns undefined for a missing topic. */
+export function readHad<Data>({ access }: RefillContext<Data>, name: string, origin: string): Promise<Had | undefined> {
+  return access.write(name, 'background', async (topic) => {
+    const facts = await readFacts(topic);
+    if (!facts.exists) return undefined;
+    const layout = layoutOf(facts);
+    const { frontier, audience } = await readHoldings(topic, layout, origin);
+    return { topic: { name, generation: facts.generation }, origin, facts, layout, frontier, audience };
+  });
+}
+
+/** What a job has beyond its question. */
+export interface Errand<Data> extends Pick<RefillJob, 'create' | 'refill'> {
+  readonly load?: RefillLoad<Data>;
+}
+
+/** Rejects if the job has failed, or if this cluster must not send the topic to the peer now. */
+export async function askPeer<Data>(
+  peer: RefillPeer<Data>,
+  { topic, origin }: Had,
+  { load, ...errand }: Errand<Data> = {},
+): Promise<Refilled | Refusal> {
+  if (!peer.isRunning || peer.isClosed) throw new Error('the peer is unreachable or paused');
+  if (peer.isTopicPaused(topic.name) || !admits(peer.rule, topic.name))
+    throw new Error('the topic is paused or excluded');
+  const job = { kind: 'refill', topic: topic.name, generation: topic.generation, origin, ...errand } as const;
+  const answer = await peer.link.refill(job, load ?? { batches: [], batchBytes: 0 });
+  if (answer.type === 'failed') throw new Error(answer.reason);
+  return answer;
+}
+
+/** Throws unless the answer has the frontier of the peer. */
+export function frontierOf(answer: Refilled | Refusal, topic: TopicId): Frontier {
+  if (isRefusal(answer)) throw new Error(describeRefusal(topic, answer));
+  if (answer.state === 'keepsNoTags') throw new Error('the store of the peer has no keepsTags');
+  if (answer.state === 'reading') throw new Error('the peer is still reading its own batches');
+  return Frontier.parse(answer.frontier);
+}
