@@ -213,6 +213,43 @@ describe('a cluster that is rebuilt or restored', () => {
     for (const { replication } of [east, west, north]) expect(replication.status().problems).toEqual([]);
   });
 
+  it('is named in the report restored, and reports no lost life once its messages are back', async () => {
+    const stage = newRegions({ hasLayouts: false });
+    const { east, west, north } = stage;
+    east.create(TOPIC);
+    for (const cluster of [east, west, north]) cluster.start();
+    await stage.pass(2_000);
+    for (const cluster of [east, west]) write(cluster, 0, 16);
+    await stage.pass(2_000);
+    rebuildEast(stage);
+    await stage.pass(20_000);
+    expect(west.reports.map(String)).toEqual([expect.stringContaining('call sendCopiesOf("east") here')]);
+
+    await send(stage, west, 'east');
+    write(east, 16, 32);
+    await stage.pass(20_000);
+
+    expect(byKey(messagesOn(east))).toEqual(written(['east', 0, 32], ['west', 0, 16]));
+    expect([east.codes(), east.replication.status().problems]).toEqual([[], []]);
+  });
+
+  it('gets the deleted messages of one peer from another peer, as the report trimmed advises', async () => {
+    const stage = await started({ segments: [1, 1, 1] });
+    const { east, west, north } = stage;
+    write(east, 0, 16);
+    await stage.pass(80_000);
+    east.store.trim(TOPIC);
+    north.store.restore({ topics: new Map(), state: undefined });
+    north.start();
+    await stage.pass(80_000);
+    expect(east.reports.map(String)).toContainEqual(
+      expect.stringContaining('call sendCopiesOf("east") on your other peers'),
+    );
+
+    expect(await send(stage, west, 'north')).toMatchObject(COMPLETE);
+    expect(byKey(messagesOn(north))).toEqual(written(['east', 0, 16]));
+  });
+
   it('gets only the messages after its backup, and is advised to make that call', async () => {
     const stage = await started();
     const { east, west } = stage;

@@ -17,7 +17,7 @@ const anyStamp = fc.tuple(fc.nat(0x7fff), fc.nat(0x7fff)).map(([min, width]) => 
 const anyAppend = fc.record({
   origin: fc.constantFrom(null, 'west'),
   gap: fc.nat(1_500),
-  entries: fc.array(fc.record({ data: anyBatch, stamp: anyStamp }), { minLength: 1, maxLength: 8 }),
+  entries: fc.array(fc.record({ data: anyBatch, stamp: anyStamp, tag: fc.string() }), { minLength: 1, maxLength: 8 }),
 });
 const anyAppends = fc.array(anyAppend, { minLength: 1, maxLength: 4 });
 type Appends = typeof anyAppends extends fc.Arbitrary<infer Value> ? Value : never;
@@ -35,6 +35,7 @@ function logOf(appends: Appends) {
       { segmentId: 0, origin },
       entries.map(({ data }) => data),
       entries.map(({ stamp }) => stamp),
+      origin === null ? [] : entries.map(({ tag }) => tag),
     );
     let offset = 0;
     for (const [count, frameBytes] of part.runs) {
@@ -83,15 +84,18 @@ it('a read returns the batches after its position, up to its limits, and always 
       const later = batches
         .filter(({ number }) => number > after)
         .map((batch) =>
-          batch.isCopy && limit.ignoresCopyData ? { ...batch, data: new Uint8Array(), stamp: undefined } : batch,
+          batch.isCopy && limit.ignoresCopyData
+            ? { ...batch, data: new Uint8Array(), stamp: undefined, tag: undefined }
+            : batch,
         );
       const expected = later
         .filter((_, i) => i === 0 || (i < limit.maxBatches && bytesOf(later.slice(0, i + 1)) <= limit.maxBytes))
-        .map(({ number, data, isCopy, stamp }) => ({
+        .map(({ number, data, isCopy, stamp, tag }) => ({
           position: positionOf(number),
           data: hex(data),
           isCopy,
           life: isCopy ? undefined : 'life',
+          tag: isCopy ? tag : undefined,
           stamp,
         }));
       expect(read.batches.map((batch) => ({ ...batch, data: hex(batch.data) }))).toEqual(expected);
@@ -122,7 +126,7 @@ it('a backlog counts the local batches after its position, also within a run', a
   );
 });
 
-it('a frame with a text, as a later version writes it, gives the same batch', () => {
+it('a frame with a tag gives the batch without it', () => {
   const header = [0, 0, 0, 1, 0, 0, 0xff, 0xff, 0, 2];
   expect(batchesOf(Uint8Array.of(...header, 0xaa, 0xbb, 7, ...header, 0xcc, 0xdd, 8)).map(hex)).toEqual(['07', '08']);
 });

@@ -38,7 +38,7 @@ export interface Polls {
 export interface Context<Data, Message> {
   readonly clock: ClusterClock;
   /** Each call for a topic goes through `access`. */
-  readonly store: Pick<ClusterStore<Data>, 'listTopics' | 'changes'>;
+  readonly store: Pick<ClusterStore<Data>, 'listTopics' | 'changes' | 'keepsTags'>;
   /** Undefined if this process sends all topics. */
   readonly sharing: NodeShare | undefined;
   readonly access: StoreAccess<Data>;
