@@ -1,4 +1,4 @@
-/** Reads the command line that both benchmarks have. */
+/** Reads the command line that these benchmarks share. */
 import { parseArgs } from 'node:util';
 import { positive } from '../race/options.js';
 

@@ -5,6 +5,7 @@ export default defineConfig({
   entry: {
     race: 'bench/postgres-race/main.ts',
     stores: 'bench/postgres-race/stores/main.ts',
+    tokens: 'bench/postgres-race/tokens/main.ts',
     node: 'bench/postgres-race/node.ts',
   },
   outDir: 'dist/bench/postgres-race',

@@ -97,6 +97,7 @@ export function backlogAfter(backlog: RunsBacklog | null, after: number): Segmen
 class FrameReader {
   readonly #view: DataView;
   readonly #bytes: Buffer;
+  #text: string | undefined;
   #start = 0;
   #dataStart = 0;
   #end = 0;
@@ -121,7 +122,11 @@ class FrameReader {
   }
 
   get tag(): string {
-    return this.#bytes.toString('latin1', this.#start + HEADER_BYTES, this.#dataStart);
+    const start = this.#start + HEADER_BYTES;
+    if (this.#bytes.length > RUN_BYTES) return this.#bytes.toString('latin1', start, this.#dataStart);
+    // One text for a whole run costs less than a text for each of its small batches.
+    this.#text ??= this.#bytes.toString('latin1');
+    return this.#text.slice(start, this.#dataStart);
   }
 
   get stamp(): Stamp | undefined {

@@ -176,6 +176,22 @@ describe('the gaps of a page', () => {
     expect([moving.gaps.map(({ origin }) => origin), staying.gaps]).toEqual([['east'], []]);
   });
 
+  it('name the messages that a rebuilt cluster has not got again, because their origin has deleted them', async () => {
+    const stage = await started();
+    const { east, west } = stage;
+    const consumer = new Consumer();
+    write(east, 0, 16);
+    await stage.pass(20_000);
+    await consumer.readPage(west, { maxBatches: 1 });
+    trimAll(east);
+    west.store.restore({ topics: new Map(), state: undefined });
+    write(east, 16, 32);
+    await stage.pass(40_000);
+    await consumer.readAll(west);
+
+    expect([byKey(consumer.messages), consumer.gaps.length]).toEqual([written(['east', 0, 4], ['east', 16, 32]), 1]);
+  });
+
   it('stay empty for a consumer that reads all before the retention, through a new life and a pruning', async () => {
     const stage = await started({ segments: [1, 1, 1] });
     const { east, west } = stage;
