@@ -236,9 +236,9 @@ describe('a follower on a standby', () => {
   it('keeps a gap for its consumer', async () => {
     const stage = await started();
     const { east, west } = stage;
-    write(east, 0, 16);
-    const { token } = await readOn(east, { maxBatches: 1 });
+    write(west, 0, 16);
     await stage.pass(1_000);
+    const { token } = await readOn(east, { maxBatches: 1 });
     trimAll(west);
 
     const followed = await readOn(west, { token, maxBatches: 0 });

@@ -3,4 +3,4 @@ export { type Gap, type ReadTopicOptions, readTopic, type TopicPage } from './re
 export type { ReaderOptions } from './source.js';
 export { joinTokens } from './token.js';
 export { type TokenAtOptions, tokenAt } from './token-at.js';
-export { type Visitor, Walk } from './walk.js';
+export { SegmentWalk, type Visitor } from './walk.js';

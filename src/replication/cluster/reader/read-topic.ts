@@ -13,7 +13,7 @@ import { PAGE, PageBuilder, type PageRules } from './page.js';
 import { type ReaderOptions, sourceOf } from './source.js';
 import { checkOwner, finishedIn, finishedOf, type Source, tokenHere } from './start.js';
 import { firstToken, formatToken, parseToken, type Token } from './token.js';
-import { type Visitor, Walk } from './walk.js';
+import { SegmentWalk, type Visitor } from './walk.js';
 
 /** The options of `readTopic`. */
 export interface ReadTopicOptions<Data, Message> extends ReaderOptions<Data, Message> {
@@ -82,7 +82,7 @@ export const END: SourcePosition = { ledgerId: LAST_ID, entryId: LAST_ID };
  * ```
  */
 export async function readTopic<Data, Message extends MessageHashes>(
-  store: Pick<ClusterStore<Data>, 'topic' | 'keepsTags'>,
+  store: ClusterStore<Data>,
   topic: string,
   options: ReadTopicOptions<Data, Message>,
 ): Promise<TopicPage<Data>> {
@@ -151,12 +151,12 @@ async function readPage<Data>(
   };
 }
 
-export function walkFrom<Data>({ reads }: Source<Data>, token: Token, layout: Layout): Walk<Data> {
-  return new Walk(reads, layout, new Map(token.cursors), finishedIn(layout, token.finished));
+export function walkFrom<Data>({ reads }: Source<Data>, token: Token, layout: Layout): SegmentWalk<Data> {
+  return new SegmentWalk(reads, layout, new Map(token.cursors), finishedIn(layout, token.finished));
 }
 
 /** The token with the cursors of a walk. */
-export function tokenAfter(start: Token, layout: Layout, { cursors, ended }: Walk<unknown>): Token {
+export function tokenAfter(start: Token, layout: Layout, { cursors, ended }: SegmentWalk<unknown>): Token {
   const finished = finishedOf(layout, ended);
   const needless = new Set(finishedIn(layout, finished));
   const needed = [...cursors].filter(([segmentId]) => layout.segments.has(segmentId) && !needless.has(segmentId));
@@ -167,7 +167,7 @@ export function tokenAfter(start: Token, layout: Layout, { cursors, ended }: Wal
 export async function readToEnd<Data>(
   { reads }: Source<Data>,
   layout: Layout,
-  walk: Walk<Data>,
+  walk: SegmentWalk<Data>,
   builder: PageBuilder<Data>,
   visitor: Visitor<Data> = builder,
 ): Promise<boolean> {

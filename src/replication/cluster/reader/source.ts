@@ -15,7 +15,7 @@ export interface ReaderOptions<Data, Message> {
 }
 
 export function sourceOf<Data>(
-  store: Pick<ClusterStore<Data>, 'topic' | 'keepsTags'>,
+  store: ClusterStore<Data>,
   name: string,
   options: ReaderOptions<Data, unknown>,
 ): Source<Data> {

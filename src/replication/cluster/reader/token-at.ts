@@ -32,7 +32,7 @@ export interface TokenAtOptions<Data, Message> extends ReaderOptions<Data, Messa
  * ```
  */
 export async function tokenAt<Data, Message extends MessageHashes>(
-  store: Pick<ClusterStore<Data>, 'topic' | 'keepsTags'>,
+  store: ClusterStore<Data>,
   topic: string,
   options: TokenAtOptions<Data, Message>,
 ): Promise<string> {

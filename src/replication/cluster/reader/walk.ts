@@ -14,7 +14,7 @@ export interface Visitor<Data> {
   take(segment: Segment, read: SegmentRead<Data>): number | 'stop' | Promise<number | 'stop'>;
 }
 
-export class Walk<Data> {
+export class SegmentWalk<Data> {
   /** The segments that had no further batch. */
   readonly ended: Set<number>;
 

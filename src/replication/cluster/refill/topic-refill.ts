@@ -15,7 +15,7 @@ import {
   placesBefore,
   refillBarOf,
 } from '../origins/index.js';
-import { type Visitor, Walk } from '../reader/index.js';
+import { SegmentWalk, type Visitor } from '../reader/index.js';
 import { readFacts } from '../records.js';
 import type { ReadLimit, SegmentRead, TopicReads } from '../store.js';
 import { creationOf, type Refilled, type Refusal } from '../wire/index.js';
@@ -76,7 +76,7 @@ export class TopicRefill<Data> implements Visitor<Data> {
     if (peer.name !== origin && this.#audience?.names.includes(peer.name) !== true)
       return { isWithheld: true, gaps: [] };
 
-    const isAtEnd = await new Walk(this.#reads, had.layout, new Map()).run(this);
+    const isAtEnd = await new SegmentWalk(this.#reads, had.layout, new Map()).run(this);
     await this.#send();
     // The last copies of some keys are deleted, or have no tag.
     if (isAtEnd && this.#passGaps(lackedBy(this.#planned, had.frontier, origin))) await this.#send();
