@@ -1,30 +1,31 @@
 /**
- * Three clusters on the SQLite store and the HTTP transport replicate real flights, through splits, an outage and two kills.
+ * Three clusters on the SQLite store and the HTTP transport replicate real flights, through splits, two kills and the loss of a cluster.
  * Exits with 1 if a check fails. The stores and the logs of the clusters then stay in `demo-data`.
  */
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { createLayout, createTopic, formatShape, shapeOf } from 'isthmus/replication';
-import { openSqliteStore, type ReadyStore } from 'isthmus/replication/sqlite';
+import { createLayout, createTopic, formatShape, type Layout, shapeOf } from 'isthmus/replication';
+import { openSqliteStore } from 'isthmus/replication/sqlite';
 import { until } from '../tutorial/steps/helpers.js';
 import { type Check, checkConsumed } from './checks.js';
-import { Clients, messageOf, TOPIC } from './clients.js';
+import { Consumer, messageOf, type Place, Producer, TOPIC } from './clients.js';
 import { readFlights } from './flights.js';
 import { codec, type HashedMessage } from './messages.js';
 import { Replicator } from './replicator.js';
 import { figure, showProgress, tell } from './screen.js';
 
 const FOLDER = 'demo-data';
-const FLIGHTS = 90_000;
+const FLIGHTS = 100_000;
 /** In each step, each producer makes this many writes. */
 const WRITES_PER_STEP = 10;
 
-interface Cluster {
-  readonly name: string;
-  readonly store: ReadyStore<HashedMessage>;
+interface Cluster extends Place {
+  /** A rebuilt cluster has a new store. */
+  store: Place['store'];
   readonly replicator: Replicator;
-  readonly clients: Clients;
+  readonly producer: Producer;
+  readonly consumer: Consumer;
 }
 
 interface Copies {
@@ -96,15 +97,21 @@ async function tellStory(): Promise<Check[]> {
   tell(`   Segments: ${await segmentCounts(all)}.`);
   tell(`   The running processes have sent ${textOf(before)}.`);
 
-  tell('6. The producers write the last flights. The segments are equal now, so every batch fits.');
-  while (unwritten.length > 0) await write(all);
+  tell('6. The producers write again. The segments are equal now, so every batch fits.');
+  await write(all);
   const after = await untilSettled();
   const last = { verbatim: after.verbatim - before.verbatim, rebatched: after.rebatched - before.rebatched };
 
-  tell('7. The demo compares what each consumer has got with what the producers have written.\n');
-  const written = new Map(all.map(({ name, clients }) => [name, clients.written]));
+  await loseEast();
+  await rebuildEast();
+  const newcomer = new Consumer();
+  await newcomer.consume(east);
+
+  tell('10. The demo compares what each consumer has got with what the producers have written.\n');
+  const written = new Map(all.map(({ name, producer }) => [name, producer.written]));
   return [
-    ...all.flatMap(({ name, clients }) => checkConsumed(name, written, clients.consumed)),
+    ...all.flatMap(({ name, consumer }) => checkConsumed(`${name}'s consumer`, written, consumer.consumed)),
+    ...checkConsumed('the rebuilt east', written, newcomer.consumed),
     {
       name: 'with equal segments, nothing is re-batched',
       passed: last.verbatim > 0 && last.rebatched === 0,
@@ -113,10 +120,60 @@ async function tellStory(): Promise<Check[]> {
   ];
 }
 
+async function loseEast(): Promise<void> {
+  tell('7. East is lost with its disk. Its last flights have reached west, but not north.');
+  await east.replicator.run({ type: 'pause', peer: 'north' });
+  for (let count = 1; count <= WRITES_PER_STEP; count++) {
+    await east.producer.produce(east);
+    if (count === WRITES_PER_STEP / 2) await east.consumer.consume(east);
+  }
+  await east.replicator.run({ type: 'untilAllCopied', peer: 'west' });
+  await east.replicator.kill();
+  await east.store.close();
+  for (const suffix of ['', '-wal', '-shm', '-lock']) rmSync(fileOf('east') + suffix, { force: true });
+
+  tell("8. East's consumer moves to north with its token. The survivors send each other their copies of east.");
+  await east.consumer.consume(north);
+  const copies = (await sendCopiesOfEast(west, north)) + (await sendCopiesOfEast(north, west));
+  for (const { replicator } of [west, north]) await replicator.run({ type: 'removePeer', peer: 'east' });
+  const before = east.consumer.consumed.length;
+  await east.consumer.consume(north);
+  const flights = east.consumer.consumed.length - before;
+  tell(`   North has got ${figure(copies)} batches, in which ${figure(flights)} flights were new to that consumer.`);
+}
+
+async function rebuildEast(): Promise<void> {
+  tell('9. East starts on an empty disk, and gets its own flights back. Then its producer and its consumer return.');
+  east.store = await openStore('east');
+  await start([east]);
+  const copies = (await sendCopiesOfEast(west, east)) + (await sendCopiesOfEast(north, east));
+  tell(`   The survivors have returned ${figure(copies)} batches.`);
+  while (unwritten.length > 0) await write(all);
+  await untilSettled();
+}
+
+/** Returns the number of batches that the peer has stored. */
+async function sendCopiesOfEast(survivor: Cluster, peer: Cluster): Promise<number> {
+  return (await survivor.replicator.run({ type: 'sendCopiesOf', origin: 'east', peer: peer.name })).copies;
+}
+
+function fileOf(name: string): string {
+  return join(FOLDER, `${name}.db`);
+}
+
+function openStore(name: string): Promise<Place['store']> {
+  return openSqliteStore<HashedMessage>(fileOf(name), { codec });
+}
+
 async function openCluster(name: string): Promise<Cluster> {
-  const file = join(FOLDER, `${name}.db`);
-  const store = await openSqliteStore<HashedMessage>(file, { codec });
-  return { name, store, replicator: new Replicator(name, file, tokens), clients: new Clients(store, unwritten) };
+  const replicator = new Replicator(name, fileOf(name), tokens);
+  return {
+    name,
+    store: await openStore(name),
+    replicator,
+    producer: new Producer(unwritten),
+    consumer: new Consumer(),
+  };
 }
 
 /** Starts these processes, and gives all clusters the present addresses of their peers. */
@@ -133,19 +190,24 @@ async function start(clusters: readonly Cluster[]): Promise<void> {
 async function write(clusters: readonly Cluster[]): Promise<void> {
   for (let count = 0; count < WRITES_PER_STEP && unwritten.length > 0; count++) {
     showProgress(`${figure(FLIGHTS - unwritten.length)} flights are written`);
-    await Promise.all(clusters.map(({ clients }) => clients.consume()));
-    await Promise.all(clusters.map(({ clients }) => clients.produce()));
+    await Promise.all(clusters.map((cluster) => cluster.consumer.consume(cluster)));
+    await Promise.all(clusters.map((cluster) => cluster.producer.produce(cluster)));
   }
 }
 
-async function split({ clients, replicator }: Cluster): Promise<void> {
-  const segmentId = (await clients.layout())?.active[0]?.segmentId ?? 0;
+async function split({ store, replicator }: Cluster): Promise<void> {
+  const segmentId = (await layoutIn(store))?.active[0]?.segmentId ?? 0;
   await replicator.run({ type: 'split', topic: TOPIC, segmentId });
+}
+
+/** Undefined while the cluster lacks the topic. */
+async function layoutIn(store: Place['store']): Promise<Layout | undefined> {
+  return (await store.topic(TOPIC).facts())?.layout;
 }
 
 async function untilEqualSegments(clusters: readonly Cluster[]): Promise<void> {
   await until(async () => {
-    const layouts = await Promise.all(clusters.map(({ clients }) => clients.layout()));
+    const layouts = await Promise.all(clusters.map(({ store }) => layoutIn(store)));
     const shapes = layouts.map((layout) => layout && formatShape(shapeOf(layout)));
     return shapes.every((shape) => shape !== undefined && shape === shapes[0]);
   });
@@ -158,11 +220,11 @@ async function untilEqualSegments(clusters: readonly Cluster[]): Promise<void> {
 async function untilSettled(): Promise<Copies> {
   showProgress('catching up');
   await untilEqualSegments(all);
-  const statuses = await Promise.all(all.map(({ replicator }) => replicator.run({ type: 'untilAllCopied' })));
-  await Promise.all(all.map(({ clients }) => clients.consume()));
+  const responses = await Promise.all(all.map(({ replicator }) => replicator.run({ type: 'untilAllCopied' })));
+  await Promise.all(all.map((cluster) => cluster.consumer.consume(cluster)));
 
   const total = { verbatim: 0, rebatched: 0 };
-  for (const { verbatim, rebatched } of statuses.flatMap(({ peers }) => peers)) {
+  for (const { verbatim, rebatched } of responses.flatMap(({ status }) => status.peers)) {
     total.verbatim += verbatim.copies;
     total.rebatched += rebatched.copies;
   }
@@ -171,7 +233,7 @@ async function untilSettled(): Promise<Copies> {
 
 /** For example `east 2, west 2`. */
 async function segmentCounts(clusters: readonly Cluster[]): Promise<string> {
-  const texts = clusters.map(async ({ name, clients }) => `${name} ${(await clients.layout())?.active.length}`);
+  const texts = clusters.map(async ({ name, store }) => `${name} ${(await layoutIn(store))?.active.length}`);
   return (await Promise.all(texts)).join(', ');
 }
 

@@ -2,8 +2,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
-import type { ClusterStatus } from 'isthmus/replication';
-import type { Command } from './server.js';
+import type { Command, Response } from './server.js';
 
 const SERVER = new URL('./server.ts', import.meta.url);
 
@@ -29,7 +28,7 @@ export class Replicator {
   }
 
   /** Wait for the result before you give the next command. */
-  run(command: Command): Promise<ClusterStatus> {
+  run(command: Command): Promise<Response> {
     this.child?.send(command);
     return this.response();
   }

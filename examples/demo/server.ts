@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
-import { replicateCluster } from 'isthmus/replication';
+import { type ClusterStatus, replicateCluster } from 'isthmus/replication';
 import { httpHandler, httpPeer } from 'isthmus/replication/http';
 import { openSqliteStore } from 'isthmus/replication/sqlite';
 import { codec, type HashedMessage } from './messages.js';
@@ -10,7 +10,15 @@ import { codec, type HashedMessage } from './messages.js';
 export type Command =
   | { readonly type: 'addPeer'; readonly name: string; readonly url: string }
   | { readonly type: 'split'; readonly topic: string; readonly segmentId: number }
-  | { readonly type: 'untilAllCopied' };
+  | { readonly type: 'pause' | 'removePeer'; readonly peer: string }
+  | { readonly type: 'sendCopiesOf'; readonly origin: string; readonly peer: string }
+  | { readonly type: 'untilAllCopied'; readonly peer?: string };
+
+export interface Response {
+  readonly status: ClusterStatus;
+  /** The batches that `sendCopiesOf` has brought the peer. */
+  readonly copies: number;
+}
 
 const COPIED_TIMEOUT_MS = 60_000;
 
@@ -29,21 +37,33 @@ const replication = replicateCluster(
 
 // 2. Respond to each command with the status. A command that fails ends the process.
 process.on('message', async (command: Command) => {
-  await run(command);
-  process.send?.(replication.status());
+  const copies = (await run(command)) ?? 0;
+  process.send?.({ status: replication.status(), copies } satisfies Response);
 });
 
 // 3. Serve the peers, and tell the demo the address.
 const server = createServer(httpHandler(replication.receive, { tokens }));
 server.listen(0, '127.0.0.1', () => process.send?.(`http://127.0.0.1:${(server.address() as AddressInfo).port}`));
 
-function run(command: Command): Promise<unknown> {
+async function run(command: Command): Promise<number | undefined> {
   switch (command.type) {
     case 'addPeer':
-      return replication.addPeer(command.name, httpPeer(command.url, { token: tokens[cluster] }));
+      await replication.addPeer(command.name, httpPeer(command.url, { token: tokens[cluster] }));
+      return;
     case 'split':
-      return replication.changeLayout(command.topic, { type: 'split', segmentId: command.segmentId });
+      await replication.changeLayout(command.topic, { type: 'split', segmentId: command.segmentId });
+      return;
+    case 'pause':
+    case 'removePeer':
+      await replication[command.type](command.peer);
+      return;
     case 'untilAllCopied':
-      return replication.untilAllCopied({ signal: AbortSignal.timeout(COPIED_TIMEOUT_MS) });
+      await replication.untilAllCopied({ peer: command.peer, signal: AbortSignal.timeout(COPIED_TIMEOUT_MS) });
+      return;
+    case 'sendCopiesOf': {
+      const [sent] = await replication.sendCopiesOf(command.origin, { peer: command.peer });
+      if (!sent?.isComplete) throw new Error(`sendCopiesOf is not complete: ${sent?.problems.join(' ')}`);
+      return sent.copies;
+    }
   }
 }
