@@ -40,7 +40,7 @@ export async function follow({ store, cluster, topic, tokenTopic, file }: Follow
   let { token, tokensRead } = load(file);
 
   // 1. Join the tokens that have arrived. The follower's token comes first, because it knows the place in this cluster.
-  for (let isAtEnd = false; !isAtEnd; ) {
+  for (let isAtEnd = false; !isAtEnd;) {
     const page = await readTopic(store, tokenTopic, { ...options, token: tokensRead });
     for (const batch of page.batches) {
       const theirs = Buffer.from(batch).toString();
