@@ -1,5 +1,13 @@
 /** The whole broker of one cluster. */
-import { type ClusterStatus, formatShape, type ManualOperation, type Receive, shapeOf } from 'isthmus/replication';
+import {
+  type ClusterStatus,
+  formatShape,
+  type ManualOperation,
+  type Receive,
+  type SendCopiesOptions,
+  type SentCopies,
+  shapeOf,
+} from 'isthmus/replication';
 import { acknowledge, type BatchId, consume, createTopic, type Delivery, deleteTopic, produce } from './clients.js';
 import type { Cluster } from './cluster.js';
 import type { Batch, Message } from './message.js';
@@ -29,6 +37,7 @@ export interface Broker {
   changeLayout(topic: string, operation: ManualOperation): Promise<void>;
   segments(topic: string): Promise<Segments>;
   untilAllCopied(topic?: string): Promise<void>;
+  sendCopiesOf(origin: string, options?: SendCopiesOptions): Promise<readonly SentCopies[]>;
   removePeer(peer: string): Promise<void>;
   status(): Promise<ClusterStatus>;
 }
@@ -62,6 +71,7 @@ export function startBroker(host: Host, cluster: Cluster, peers: Peers): Broker 
     changeLayout: (topic, operation) => replication.changeLayout(topic, operation),
     segments: (topic) => segmentsOf(cluster, topic),
     untilAllCopied: (topic) => replication.untilAllCopied({ topic, signal: AbortSignal.timeout(COPIED_TIMEOUT_MS) }),
+    sendCopiesOf: (origin, options) => replication.sendCopiesOf(origin, options),
     removePeer: (peer) => replication.removePeer(peer),
     status: async () => replication.status(),
   };

@@ -17,6 +17,8 @@ const RECORD = 'record/';
 
 export function clusterStoreOf(cluster: Cluster): ClusterStore<Batch> {
   return {
+    // `read` returns each copy with the tag that `append` has got.
+    keepsTags: true,
     listTopics: () => cluster.listTopics(),
     listGenerations: () => cluster.listGenerations(),
     topic: (name) => ({
@@ -45,7 +47,7 @@ function writesOf(topic: TopicWriter): TopicWrites<Batch> {
     read: (segmentId, after, limit) => read(topic, segmentId, after, limit),
 
     // isthmus stores the copies and its own records in the same transaction, so that no copy is stored twice.
-    append: (segmentId, batches, origin) => topic.append(segmentId, batches, origin),
+    append: (segmentId, batches, origin, tags) => topic.append(segmentId, batches, origin, tags),
     get: (key) => topic.get(RECORD + key),
     put: (key, text) => topic.put(RECORD + key, text),
     remove: (key) => topic.remove(RECORD + key),
@@ -79,10 +81,10 @@ async function read(
   const batches: StoredBatch<Batch>[] = [];
   let bytes = 0;
   for (let index = start; index < end; index++) {
-    const { position, origin, life, batch } = await topic.batch(segmentId, index);
+    const { position, isCopy, life, tag, batch } = await topic.batch(segmentId, index);
     bytes += format.sizeOf(batch);
     if (index > start && bytes > limit.maxBytes) break;
-    batches.push({ position, data: batch, stamp: batch.stamp, isCopy: origin !== topic.cluster, life });
+    batches.push({ position, data: batch, stamp: batch.stamp, isCopy, life, tag });
   }
   // With `deletedUpTo`, isthmus can name each batch that was deleted before a peer had it.
   return { batches, deletedUpTo: deletedUpTo(segment) };

@@ -5,9 +5,10 @@ import type { Store } from './store.js';
 import { listGenerations, listTopics, TopicReader, TopicWriter } from './topic.js';
 
 /** The version of the rows that this broker reads and writes. */
-export const VERSION = 2;
+const VERSION = 2;
 
-const ADVICE = 'Start a cluster on its own rows or its own backup. If both are lost, make new rows with rebuild.ts.';
+const ADVICE =
+  'Start a cluster on its own rows, its own backup or an empty store. Then call sendCopiesOf on its peers.';
 
 /** The row `cluster`. */
 export interface ClusterRow {

@@ -52,6 +52,7 @@ export function connect(cluster: string, address: string): Broker {
     changeLayout: (...values) => call('changeLayout', values),
     segments: (...values) => call('segments', values),
     untilAllCopied: (...values) => call('untilAllCopied', values),
+    sendCopiesOf: (...values) => call('sendCopiesOf', values),
     removePeer: (...values) => call('removePeer', values),
     status: (...values) => call('status', values),
   };

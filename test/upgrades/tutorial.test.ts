@@ -2,15 +2,18 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
+import { readTopic } from 'isthmus/replication';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startBroker } from '../../examples/tutorial/broker.js';
-import { openCluster } from '../../examples/tutorial/cluster.js';
+import { type Cluster, openCluster } from '../../examples/tutorial/cluster.js';
+import { clusterStoreOf } from '../../examples/tutorial/cluster-store.js';
 import { lmdbStore } from '../../examples/tutorial/lmdb-store.js';
+import { decodeBatch, format } from '../../examples/tutorial/message.js';
 import { messagesFor } from '../../examples/tutorial/steps/helpers.js';
 import { memoryStore, type Store } from '../../examples/tutorial/store.js';
 import { RELEASES, type Release } from '../../scripts/releases.js';
 import { rowsOfOrders } from '../project/examples/tutorial/drivers.js';
-import { KEYS, newNetwork, roundsOn, upTo } from '../project/examples/tutorial/network.js';
+import { KEYS, newNetwork, roundsIn, roundsOn, upTo } from '../project/examples/tutorial/network.js';
 import { storeFolder } from '../support/lmdb.js';
 import { consume, produce } from '../testing/brokers/one-topic/clients.js';
 import { openTopic } from '../testing/brokers/one-topic/layout.js';
@@ -37,7 +40,8 @@ async function ownerOf(store: Store): Promise<string> {
 async function startBrokers(release: Release, shiftMs: number) {
   const { hostOf, peers, receivers, time, clock } = newNetwork();
   const east = await openCluster('east', folderOf(release, 'east'));
-  const clusters = [east, await openCluster('west', folderOf(release, 'west'))];
+  const west = await openCluster('west', folderOf(release, 'west'));
+  const clusters = [east, west];
   clock.offsetMs = Number.parseInt((await east.topic('orders').segment(2)).last ?? '', 10) + shiftMs;
   const brokers = clusters.map((cluster) => {
     const { name } = cluster;
@@ -50,7 +54,7 @@ async function startBrokers(release: Release, shiftMs: number) {
     await time.pass(30_000);
     for (const cluster of clusters) expect(await roundsOn(cluster, topic)).toEqual({ east: expected, west: expected });
   }
-  return { east, brokers, time, expectRounds };
+  return { east, west, brokers, time, expectRounds };
 }
 
 describe.each([WITH_ONE_TOPIC, ...WITH_MANY_TOPICS] as const)(
@@ -73,6 +77,20 @@ describe.each([WITH_ONE_TOPIC, ...WITH_MANY_TOPICS] as const)(
       // Segment 2 has ten batches in the sample, and retention deletes them only when they are old.
       expect(await east.topic('orders').firstIndex(2)).toBe(shiftMs > 0 ? 10 : 0);
       await expectRounds('orders', 8, [8]);
+    });
+
+    it('a consumer reads the old batches with a token, and then only the new ones on the other cluster', async () => {
+      const { east, west, expectRounds } = await startBrokers(release, 0);
+      const readOn = (cluster: Cluster, options = {}) =>
+        readTopic(clusterStoreOf(cluster), 'orders', { cluster: cluster.name, format, ...options });
+      await expectRounds('orders', 7, [2, 3, 4, 5, 6, 7]);
+      const old = await readOn(east);
+      await expectRounds('orders', 8, [2, 3, 4, 5, 6, 7, 8]);
+
+      const { batches } = await readOn(west, { token: old.token, skipUntagged: true });
+
+      expect(old.batches.flatMap(decodeBatch)).toEqual(expect.arrayContaining(messagesFor(KEYS, 'west-2')));
+      expect(roundsIn(batches.flatMap(decodeBatch)).east).toEqual([8]);
     });
 
     it("east's folder refuses each other name, and still opens as east", async () => {

@@ -1,9 +1,7 @@
 /** Follows docs/library/clusters.md with the tutorial's broker. `change-over.test.ts` follows its last section. */
-import { execFile } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { raiseGeneration } from 'isthmus/replication';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createTopic, deleteTopic } from '../../../../examples/tutorial/clients.js';
@@ -12,7 +10,6 @@ import { clusterStoreOf } from '../../../../examples/tutorial/cluster-store.js';
 import { lmdbStore } from '../../../../examples/tutorial/lmdb-store.js';
 import type { Replication } from '../../../../examples/tutorial/replicate.js';
 import { memoryStore } from '../../../../examples/tutorial/store.js';
-import { bundle } from './bundle.js';
 import { inMemory, newNetwork, produceRound, roundsOn, upTo } from './network.js';
 
 const TOPICS = ['orders', 'invoices'];
@@ -157,51 +154,31 @@ describe('a cluster that has lost its store', () => {
     backUp('east');
     stage.stop('west');
 
-    async function rebuild(...values: string[]) {
-      // The program has the real clock, which must not be ahead of the virtual one.
-      const clock = `data:text/javascript,Date.now=()=>${Date.now()}`;
-      const args = ['--import', clock, await bundle('examples/tutorial/rebuild.ts'), ...values];
-      return promisify(execFile)(process.execPath, args, { cwd: folder });
-    }
-    async function goOnWith(west: Cluster, ownRounds: number[]): Promise<void> {
+    async function goOnWith(west: Cluster): Promise<void> {
       stage.start(west, ALL);
+      for (const name of ['east', 'north']) {
+        const sent = await stage.finish(stage.on(name).sendCopiesOf('west', { peer: 'west' }));
+        expect(sent).toMatchObject([{ isComplete: true, topicsWithGaps: 0 }]);
+      }
       await stage.time.pass(60_000);
       await stage.produce(2);
-      await stage.expectRounds(['east', 'north'], { east: upTo(12), west: upTo(12), north: upTo(12) });
-      await stage.expectRounds(['west'], { east: upTo(12), west: ownRounds, north: upTo(12) });
+      await stage.expectRounds(ALL, { east: upTo(12), west: upTo(12), north: upTo(12) });
       expect(stage.reports.map(({ code }) => code)).toContain('restored');
     }
-    return { folder, open, rebuild, goOnWith };
+    return { open, goOnWith };
   }
 
-  it('gets the messages of its peers again on its own backup', async () => {
+  it('has each message once on its own backup, after sendCopiesOf', async () => {
     const { open, goOnWith } = await newFolders();
-    await goOnWith(await open('west', 'backup/west'), [...upTo(5), 10, 11]);
+    await goOnWith(await open('west', 'backup/west'));
   });
 
-  it('gets the topics and the messages of its peers again on an empty store', async () => {
+  it("refuses a peer's rows, and has each topic and message once on an empty store, after sendCopiesOf", async () => {
     const { open, goOnWith } = await newFolders();
-    await goOnWith(await open('west', 'empty'), [10, 11]);
-  });
-
-  it("refuses a peer's rows, and has each message once after rebuild.ts", async () => {
-    const { open, rebuild, goOnWith } = await newFolders();
-    await expect(open('west', 'backup/east')).rejects.toThrow(/they belong to east\. .* rebuild\.ts/);
-    expect((await rebuild('west', 'new-west', 'backup/east')).stdout).toBe('new-west has 25 batches of west\n');
-    const west = await open('west', 'new-west');
+    await expect(open('west', 'backup/east')).rejects.toThrow(/they belong to east\. .* sendCopiesOf/);
+    const west = await open('west', 'empty');
+    await goOnWith(west);
     expect(await west.topic('old').facts()).toEqual({ exists: false, generation: 1 });
-    await goOnWith(west, upTo(12));
-  });
-
-  it('gets no folder from rebuild.ts for wrong arguments', async () => {
-    const { folder, rebuild } = await newFolders();
-    await lmdbStore(join(folder, 'one-topic')).transaction((rows) => rows.put('segment/0/state', '{"length":0}'));
-    await expect(rebuild('west', 'new-west')).rejects.toThrow('usage: rebuild.ts');
-    await expect(rebuild('west', 'east', 'backup/east')).rejects.toThrow('east exists');
-    await expect(rebuild('west', 'new-west', 'typo')).rejects.toThrow('typo does not exist');
-    await expect(rebuild('west', 'new-west', 'backup/west')).rejects.toThrow('has the rows of west itself');
-    await expect(rebuild('west', 'new-west', 'one-topic')).rejects.toThrow('has no rows of the version 2');
-    expect(['new-west', 'typo'].filter((name) => existsSync(join(folder, name)))).toEqual([]);
   });
 
   it("copies nothing in either direction on a peer's rows, also in a broker that does not compare the names", async () => {
