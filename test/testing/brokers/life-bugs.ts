@@ -24,13 +24,17 @@ const WITH_SET_LIFE: Edit = [
   '{ ...store, backUp }',
   '{ ...store, backUp, setLife: (make) => { life = make(rows); } }',
 ];
-const READS_PRESENT_LIFE: Edit = [CLUSTER_STORE, 'topic.cluster, life }', 'topic.cluster, life: present }'];
+const READS_PRESENT_LIFE: Edit = [CLUSTER_STORE, 'isCopy, life, tag }', 'isCopy, life: present, tag }'];
 const ASKS_LIFE_IN_READ: Edit = [CLUSTER_STORE, 'const start', 'const present = await topic.life(); const start'];
-const WRITES_NO_LIFE: Edit = [TOPIC, 'origin === this.cluster ? await this.life() : undefined', 'undefined'];
+const WRITES_NO_LIFE: Edit = [TOPIC, 'await this.life() : undefined', 'undefined : undefined'];
 
 export const WITHOUT_BACKUPS: Edit = [SETUP, ', backUp: store.backUp', ''];
 export const WITH_SECOND_STORE = withSecondStore('store');
-export const WITHOUT_LIFE: readonly Edit[] = [WRITES_NO_LIFE, [CLUSTER_STORE, 'facts()), life }', 'facts()) }']];
+export const WITHOUT_LIFE: readonly Edit[] = [
+  WRITES_NO_LIFE,
+  [CLUSTER_STORE, 'facts()), life }', 'facts()) }'],
+  [CLUSTER_STORE, 'keepsTags: true,', ''],
+];
 export const LIFE_OF_EACH_START: readonly Edit[] = [
   WITH_SET_LIFE,
   atEachStart('store.setLife(() => crypto.randomUUID())'),
@@ -38,8 +42,8 @@ export const LIFE_OF_EACH_START: readonly Edit[] = [
 
 export const DELETES_UP_TO_ITS_END: Edit = [
   TOPIC,
-  'lastOwn = origin === this.cluster ? formatSourcePosition(position)',
-  'lastOwn = origin === this.cluster ? segment.last',
+  'deleted?.lastOwn : formatSourcePosition(position)',
+  'deleted?.lastOwn : segment.last',
 ];
 
 export const LIFE_BUGS: readonly Bug[] = [

@@ -32,18 +32,18 @@ export const TOPIC_BUGS: readonly Bug[] = [
     'keeps the batches of a deleted topic',
     /^deletions: .*before a deletion/,
     [TOPIC, "await this.keys('')", "await this.keys('record/')"],
-    [TOPIC, '!before?.segments.has(segmentId)', "(await this.get('segment/' + segmentId + '/state')) === undefined"],
+    [TOPIC, 'before?.segments.has(segmentId)', "(await this.get('segment/' + segmentId + '/state')) !== undefined"],
   ],
   [
     'appends the copies of one topic to another topic',
     /^topics: /,
     [
       CLUSTER_STORE,
-      '(segmentId, batches, origin) => topic.append(segmentId, batches, origin)',
-      `async (segmentId, batches, origin) => {
+      '(segmentId, batches, origin, tags) => topic.append(segmentId, batches, origin, tags)',
+      `async (segmentId, batches, origin, tags) => {
         const first = new topic.constructor(topic.cluster, 'audit', topic.transaction);
         const isMixed = topic.name === 'audit2' && (await first.facts()).exists;
-        await (isMixed ? first : topic).append(segmentId, batches, origin);
+        await (isMixed ? first : topic).append(segmentId, batches, origin, tags);
       }`,
     ],
   ],
