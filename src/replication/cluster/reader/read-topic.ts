@@ -111,8 +111,8 @@ export async function readTopic<Data, Message extends MessageHashes>(
     }
     const layout = layoutOf(facts);
     const page = await readPage(source, rules, await tokenHere(source, token, facts), layout);
-    // A pruning or a failover between the reads can have replaced segments.
-    const later = layout.epoch === 0 ? facts : await readFacts(source.reads);
+    // A pruning or a failover between the reads can have replaced segments. An idle poll saves that call, because it passes nothing.
+    const later = layout.epoch === 0 && page.token === text ? facts : await readFacts(source.reads);
     if (hasSameSegments(facts, later)) return page;
     facts = later;
   }

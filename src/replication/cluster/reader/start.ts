@@ -60,7 +60,13 @@ export async function tokenHere<Data>(source: Source<Data>, token: Token, facts:
     if (segment !== undefined && (await hasCursor(source, token, segment, cursor))) cursors.set(segmentId, cursor);
     else hasMoved ||= segment !== undefined && (await hasBatchUpTo(source, segmentId, cursor));
   }
-  return { ...here, cursors, finished: isStillFinished ? token.finished : undefined, hasMoved };
+  const finished = isStillFinished ? token.finished : undefined;
+  // A failover can bring back a segment that the consumer has finished, and for which the token has no cursor any more.
+  const passed = new Set([...token.cursors.keys(), ...finishedIn(layout, finished)]);
+  for (const segment of layout.segments.values()) {
+    if (!passed.has(segment.segmentId)) hasMoved ||= await beginsWithKnown(source, token, segment);
+  }
+  return { ...here, cursors, finished, hasMoved };
 }
 
 export function finishedIn(layout: Layout, finished: Finished | undefined): number[] {
@@ -106,6 +112,13 @@ async function firstBatchFrom<Data>(
     if (found !== undefined || batches.length === 0) return found;
     after = batches.at(-1)?.position;
   }
+}
+
+async function beginsWithKnown<Data>(source: Source<Data>, token: Token, segment: Segment): Promise<boolean> {
+  const [first] = (await readSegment(source.reads, segment.segmentId, undefined, ONE_BATCH)).batches;
+  if (first === undefined) return false;
+  const tag = tagOf(first, segment, source.cluster);
+  return tag === undefined ? token.hasUntagged && token.finished !== undefined : !token.frontier.precedes(tag);
 }
 
 /** If the retention has deleted the batch of a cursor, it has deleted the earlier batches too. */
