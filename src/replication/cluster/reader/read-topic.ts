@@ -10,6 +10,7 @@ import { layoutOf, readFacts } from '../records.js';
 import { checkSpelling, isData, type KnownFields, REQUIRED } from '../spelling.js';
 import type { ClusterStore, TopicFacts } from '../store.js';
 import { PAGE, PageBuilder, type PageRules } from './page.js';
+import { withReturnedCopies } from './returned.js';
 import { type ReaderOptions, sourceOf } from './source.js';
 import { checkOwner, finishedIn, finishedOf, type Source, tokenHere } from './start.js';
 import { firstToken, formatToken, parseToken, type Token } from './token.js';
@@ -165,12 +166,14 @@ export function tokenAfter(start: Token, layout: Layout, { cursors, ended }: Wal
 
 /** Returns true at the end of the topic. Deleted batches that no later tag names show only in the records, so it reads those too. */
 export async function readToEnd<Data>(
-  { reads }: Source<Data>,
+  source: Source<Data>,
   layout: Layout,
   walk: Walk<Data>,
   builder: PageBuilder<Data>,
-  visitor: Visitor<Data> = builder,
+  plainVisitor: Visitor<Data> = builder,
 ): Promise<boolean> {
+  const { reads } = source;
+  const visitor = withReturnedCopies(source, builder, plainVisitor);
   const mayFollowPruned = layout.segments
     .values()
     .some(

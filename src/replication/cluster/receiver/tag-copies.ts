@@ -1,5 +1,5 @@
 /** Tags the copies that come from their origin, and leaves out the messages that a refill has brought already. It is pure. */
-import { DedupWindow, type OriginPlace } from '../../../modules/dedup-keys/index.js';
+import { DedupWindow, Frontier, type OriginPlace } from '../../../modules/dedup-keys/index.js';
 import {
   earliest,
   isAfter,
@@ -53,20 +53,23 @@ export function tagCopies<Data>(
   const { job, origin } = arrival;
   const { stock } = target;
   const tagger = new Tagger<Data>(stock.stored);
-  for (const { index, batches } of runs) tagRun(arrival, target, tagger, job.runs[index] as Run, batches);
+  const leftOut = runs.flatMap(({ index, batches }) => tagRun(arrival, target, tagger, job.runs[index] as Run, batches));
   const { batches, tags, stored } = tagger;
   if (job.audience === undefined) return { batches, tags };
   const audience = audienceWithCopies(stock.audiences.get(origin), checkedAudience(job.audience));
-  return { batches, tags, stock: withAudience({ ...stock, stored }, origin, audience) };
+  // The window passes those places too. Otherwise the next copy would seem to follow copies without a tag.
+  const refilled = leftOut.length === 0 ? stock.refilled : stock.refilled.join(Frontier.of(leftOut));
+  return { batches, tags, stock: withAudience({ ...stock, stored, refilled }, origin, audience) };
 }
 
+/** Returns the places of the tagged copies that had no new message. */
 function tagRun<Data>(
   arrival: Arrival<Data>,
   target: Target,
   tagger: Tagger<Data>,
   run: Run,
   batches: readonly Data[],
-): void {
+): OriginPlace[] {
   const { job, origin, codec } = arrival;
   const { segment, stock } = target;
   const { sourceRange = FULL_RANGE } = run.offer;
@@ -76,29 +79,37 @@ function tagRun<Data>(
   const placeAt = (position: SourcePosition): OriginPlace => ({ origin, life, range, position });
   // The sender is of release 0.13.0, or has fixed partitions.
   if (job.audience === undefined) {
-    if (stock.refilled.includes(placeAt(parseSourcePosition(run.offer.position)))) return;
+    if (stock.refilled.includes(placeAt(parseSourcePosition(run.offer.position)))) return [];
     for (const data of batches) tagger.addUntagged(data);
-    return;
+    return [];
   }
 
   const spans = spansOf(run);
   const first = placeAt(parseSourcePosition(run.first ?? run.offer.position));
   const unknownUpTo = unknownBefore(job, target, tagger, first);
   const isBeyondAll = tagger.stored.lastSteps(origin, range).every(({ position }) => isAfter(first.position, position));
-  if (isBeyondAll && stock.refilled.precedes(first)) return tagger.addRun(first, spans, batches, unknownUpTo);
+  if (isBeyondAll && stock.refilled.precedes(first)) {
+    tagger.addRun(first, spans, batches, unknownUpTo);
+    return [];
+  }
 
   // Floors show that the sender has left out the messages which a parent of this segment has.
   const hasFloors = target.window?.floors?.[job.request.producer] !== undefined;
+  const leftOut: OriginPlace[] = [];
   for (const [i, position] of [...positionsIn(spans)].entries()) {
     const place = placeAt(position);
     const data = unseenOf(stock.refilled, place, batches[i] as Data, codec);
-    if (data === undefined) continue;
+    if (data === undefined) {
+      leftOut.push(place);
+      continue;
+    }
     // A reader would pass a message that is new, although its position does not rise.
     const isHidden =
       hasFloors || !stock.refilled.precedes(place) ? tagger.stored.includes(place) : isOvertaken(tagger, place);
     if (isHidden) tagger.addUntagged(data);
     else tagger.add(place, data, unknownUpTo);
   }
+  return leftOut;
 }
 
 /** True if the stock has reached the place for some of its keys. */

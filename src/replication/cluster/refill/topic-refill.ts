@@ -92,6 +92,8 @@ export class TopicRefill<Data> implements Visitor<Data> {
     for (const [i, batch] of batches.entries()) {
       const tag = batch.isCopy && batch.tag ? parseTag(batch.tag) : undefined;
       if (tag?.origin !== this.had.origin || refillBarOf(this.#planned, tag).includes(tag)) continue;
+      // This copy has come during the call, so the audience can be older than it.
+      if (!this.had.frontier.includes(tag)) continue;
       const gaps = placesBefore(tag).filter((place) => !this.#planned.hasPassed(place));
       // The peer passes the gaps of a request before it takes the copies.
       if (gaps.length > 0 || !this.#hasRoomFor(batch)) await this.#send();

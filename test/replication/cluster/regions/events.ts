@@ -251,7 +251,9 @@ export class Events implements Record<EventName, () => unknown> {
       if (key !== NO_KEY) known.push(message);
       return textOf(message);
     });
-    site.store.produce(TOPIC, texts.join(','), part.segmentId);
+    const hashes = part.messages.map(({ bucketHash }) => bucketHash);
+    const stamp = this.world.hasStamps ? { min: Math.min(...hashes), max: Math.max(...hashes) } : undefined;
+    site.store.produce(TOPIC, texts.join(','), part.segmentId, stamp);
     site.takeArrivals();
     host.replication?.wake(TOPIC, part.segmentId);
   }

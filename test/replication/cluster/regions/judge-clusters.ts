@@ -51,7 +51,9 @@ export class ClusterJudge {
   judgeDifference(origin: string): void {
     for (const { host, message } of this.lacksOf(origin)) {
       this.world.count('messages in which survivors have differed');
-      const sides = [host, ...this.#holdersOf(message, host)];
+      const holders = this.#holdersOf(message, host);
+      // A cluster does not ask a peer about a topic that it keeps from that peer.
+      const sides = holders.every((holder) => host.isExcluding(holder)) ? holders : [host, ...holders];
       const calm = sides.find(({ replication }) => replication?.status().health === 'healthy');
       if (calm === undefined) continue;
       return this.world.complain(`false health: ${calm.name} is healthy, and ${host.name} lacks ${nameOf(message)}`);
@@ -77,10 +79,11 @@ export class ClusterJudge {
     return lostAt !== undefined && this.world.messages.slice(lostAt).some((other) => other.origin === origin);
   }
 
-  /** A late request of the origin can bring a message that the origin has lost. The branches of a fork have no order. */
+  /** A late request of the origin can bring a message that the origin has lost or reported as `trimmed`. The branches of a fork have no order. */
   #mayFollow(site: Site, message: Message, later: Message): boolean {
-    if (this.world.forked.has(message.origin) && !later.earlier.includes(message)) return true;
-    return wasLostBefore(message, later) && site.offered.has(message);
+    const isLost = wasLostBefore(message, later);
+    if (this.world.forked.has(message.origin) && (isLost || !later.earlier.includes(message))) return true;
+    return (isLost || this.isTrimmed(message)) && site.offered.has(message);
   }
 
   #isOwed(host: Host, message: Message): boolean {

@@ -1,7 +1,7 @@
 /** Judges the pages of the consumers. It knows the messages by their numbers, and reads no tag and no token. */
 import type { Gap, TopicPage } from '../../../../src/replication/index.js';
 import type { Consumer } from './consumer.js';
-import { type Message, messagesIn, nameOf } from './messages.js';
+import { type Message, messagesIn, nameOf, wasLostBefore } from './messages.js';
 import type { Site } from './site.js';
 import type { World } from './world.js';
 
@@ -74,19 +74,21 @@ export class ConsumerJudge {
     for (const message of world.messages) {
       const isInRange = range.start <= message.hash && message.hash <= range.end;
       const isNamed = message.origin === origin && isInRange && message.atMs <= Number.parseInt(upTo, 10);
-      if (isNamed && !(stored.has(message) && before.stored.has(message))) consumer.progress.excused.add(message);
+      const wasThere = stored.has(message) && before.stored.has(message) && !before.site.everDeleted.has(message);
+      if (isNamed && !wasThere) consumer.progress.excused.add(message);
     }
   }
 
   #mayMeetGap({ hasMoved }: Consumer): boolean {
-    const { kind, layouts } = this.world;
-    return kind === 'harsh' || (kind === 'healthy' && hasMoved && layouts !== 'equal');
+    const { kind, layouts, hasStamps, firstShape } = this.world;
+    const isVerbatim = layouts === 'equal' && (hasStamps || firstShape.buckets === 1);
+    return kind === 'harsh' || (kind === 'healthy' && hasMoved && !isVerbatim);
   }
 
   #judgeNew({ name, progress: { had, excused } }: Consumer, message: Message): void {
     const { world } = this;
     world.count('consumed messages');
-    const passed = message.earlier.find((earlier) => !had.has(earlier) && !excused.has(earlier));
+    const passed = message.earlier.find((one) => !had.has(one) && !excused.has(one) && !wasLostBefore(one, message));
     if (passed === undefined) return;
     world.complain(`a consumer passes in silence: ${name} gets ${nameOf(message)} without ${nameOf(passed)}`);
   }

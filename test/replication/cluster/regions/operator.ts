@@ -48,7 +48,8 @@ export async function completeSurvivors(world: World, origin: string): Promise<v
     if (results.every(({ isComplete }) => isComplete)) return;
     const stopped = results.find(({ topicsWithGaps }) => topicsWithGaps > 0);
     if (stopped === undefined) continue;
-    world.count(`accepted gaps in ${world.kind} courses`);
+    world.count('accepted gaps');
+    if (!world.has('retain')) world.complain(`a false gap in sendCopiesOf: ${stopped.problems}`);
     await world.settle(sendCopies(world, stopped.host, origin, { peer: stopped.peer, acceptGaps: true }));
   }
   world.complain(`the procedure has no end: the copies of ${origin} are not complete after ${ROUNDS} rounds`);

@@ -42,10 +42,8 @@ export function deleteEarly(world: World, host: Host): void {
 
 function isConsumed(world: World, host: Host, segmentId: number, { position, data }: MemoryBatch<string>): boolean {
   if (world.kind === 'harsh') return true;
-  return world.consumers.every(({ habit, followers, progress }) => {
-    if (world.has('follow') && habit !== 'keepsPositions') {
-      return !isAfter(position, followers.get(host)?.positions.get(segmentId));
-    }
+  return world.consumers.every(({ followers, progress }) => {
+    if (world.has('follow')) return !isAfter(position, followers.get(host)?.positions.get(segmentId));
     return messagesIn(world.messages, [data]).every((message) => progress.had.has(message));
   });
 }
@@ -60,7 +58,9 @@ function trim(world: World, host: Host, segmentId: number, upTo: SourcePosition 
   world.count('deleted batches', deleted.length);
 }
 
-function noteDeletion({ messages }: World, { links }: Host, batches: readonly MemoryBatch<string>[]): void {
+function noteDeletion({ messages }: World, { site, links }: Host, batches: readonly MemoryBatch<string>[]): void {
+  const all = batches.map(({ data }) => data);
+  for (const message of messagesIn(messages, all)) site.everDeleted.add(message);
   const own = batches.filter(({ isCopy }) => !isCopy).map(({ data }) => data);
   for (const message of messagesIn(messages, own)) {
     message.isDeletedAtOrigin = true;

@@ -19,6 +19,8 @@ export class Site {
   readonly offered = new Set<Message>();
   /** The messages that a call with `acceptGaps` could not bring. */
   readonly givenUp = new Set<Message>();
+  /** A restore can bring them back. */
+  readonly everDeleted = new Set<Message>();
   replicas: Replica[] = [];
   /** How often the store has gone back. */
   setbacks = 0;

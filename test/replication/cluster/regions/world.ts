@@ -21,6 +21,8 @@ export class World {
   /** Layouts that are `different` stay so, because the stores have no `saveLayout`. Only `changing` layouts split and merge. */
   readonly layouts: 'equal' | 'different' | 'changing';
   readonly firstShape: { readonly segments: number; readonly buckets: number };
+  /** Without stamps, each batch for a segment with several buckets is re-batched. */
+  readonly hasStamps: boolean;
   readonly maxRequestBytes: number | undefined;
   readonly hosts: readonly Host[];
   readonly consumers: readonly Consumer[];
@@ -42,6 +44,7 @@ export class World {
     this.time.nowMs = START_MS;
     this.layouts = dice.pick(['equal', 'different', 'changing', 'changing']);
     this.firstShape = { segments: 1 + dice.below(3), buckets: dice.pick([1, 2]) };
+    this.hasStamps = !dice.oneIn(3);
     this.maxRequestBytes = dice.pick([undefined, 1_024, 2_048]);
     this.tell(`a ${this.kind} course with ${this.layouts} layouts, and maxRequestBytes ${this.maxRequestBytes}`);
     const names = ['east', 'west', 'north', 'south'].slice(0, dice.oneIn(4) ? 4 : 3);
@@ -51,7 +54,9 @@ export class World {
         if (peer !== host) host.connect(peer, this.has('joinAtLatest') && dice.oneIn(6) ? 'out' : 'in');
       }
     }
-    this.consumers = (['stays', 'moves', 'keepsPositions'] as const).map(
+    // A follower needs a token.
+    const thirdHabit = this.has('follow') ? 'moves' : 'keepsPositions';
+    this.consumers = (['stays', 'moves', thirdHabit] as const).map(
       (habit, i) => new Consumer(`consumer ${i}`, habit, this.anyHost(), this),
     );
   }

@@ -1,0 +1,104 @@
+/** The faults that the courses in regions/ have found. */
+import { describe, expect, it } from 'vitest';
+import { byKey, Consumer, layoutWith, messagesOn, newRegions, TOPIC, write, written } from './region-stage.js';
+
+async function started({ buckets = [1, 1, 1], isFixed = false } = {}) {
+  const stage = newRegions(isFixed ? { without: ['saveLayout'] } : {});
+  const clusters = [stage.east, stage.west, stage.north];
+  for (const [i, cluster] of clusters.entries()) cluster.create(TOPIC, layoutWith(1, buckets[i]));
+  for (const cluster of clusters) cluster.start({ maxReplicaLagMs: 0 });
+  await stage.pass(2_000);
+  return stage;
+}
+
+describe('readTopic', () => {
+  it('repeats nothing after a failover has undone the split of a segment that the consumer has finished', async () => {
+    const stage = await started();
+    const { east } = stage;
+    const consumer = new Consumer();
+    write(east, 0, 16);
+    const replica = east.store.snapshot();
+    await stage.settle(east.replication.changeLayout(TOPIC, { type: 'split', segmentId: 0 }));
+    await consumer.readAll(east);
+    east.store.restore(replica);
+    await consumer.readAll(east);
+
+    expect(byKey(consumer.messages)).toEqual(written(['east', 0, 16]));
+  });
+
+  it('reads a page again after a failover between its reads, also in a topic that has never split', async () => {
+    const stage = await started();
+    const { east, west } = stage;
+    const consumer = new Consumer();
+    const replica = west.store.snapshot();
+    write(east, 0, 16);
+    await stage.pass(1_000);
+    for (const cluster of [east, west]) cluster.stop();
+    const withCopies = west.store.snapshot();
+    west.store.restore(replica);
+    // Only the read of the stock sees the store that has the copies.
+    let hasReadStock = false;
+    west.store.before = (call) => {
+      if (call === 'get' && !hasReadStock) west.store.restore(withCopies);
+      else if (west.store.batches(TOPIC).length > 0) west.store.restore(replica);
+      hasReadStock ||= call === 'get';
+    };
+    await consumer.readAll(west);
+
+    expect(consumer.gaps).toEqual([]);
+  });
+
+  it('names the returned copies that a rebuilt cluster has deleted, before the first write of its new life', async () => {
+    const stage = await started();
+    const { east, west } = stage;
+    const consumer = new Consumer();
+    write(east, 0, 16);
+    await stage.pass(1_000);
+    east.store.restore({ topics: new Map(), state: undefined });
+    east.start();
+    await stage.settle(west.replication.sendCopiesOf('east', { peer: 'east' }));
+    east.store.trim(TOPIC);
+    write(east, 16, 32);
+
+    await consumer.readPage(east, { maxBatches: 1 });
+
+    expect(byKey(consumer.messages)).toEqual(written(['east', 16, 20]));
+    expect(consumer.gaps).toMatchObject([{ origin: 'east' }]);
+  });
+
+  it('names no gap after the origin has sent a batch that sendCopiesOf had brought in parts', async () => {
+    const stage = await started({ buckets: [1, 4, 1], isFixed: true });
+    const { east, west, north } = stage;
+    const consumer = new Consumer();
+    await consumer.readAll(east);
+    east.to('north').isDown = true;
+    east.produce(TOPIC, 'k1=east.1');
+    await stage.pass(1_000);
+    await stage.settle(west.replication.sendCopiesOf('east', { peer: 'north' }));
+    east.to('north').isDown = false;
+    await stage.pass(40_000);
+    east.produce(TOPIC, 'k1=east.2');
+    await stage.pass(1_000);
+    await consumer.readAll(north);
+
+    expect([consumer.messages, consumer.gaps]).toEqual([['k1=east.1', 'k1=east.2'], []]);
+  });
+});
+
+describe('sendCopiesOf', () => {
+  it('sends no copy that has arrived during the call, because its origin can have excluded the peer meanwhile', async () => {
+    const stage = await started();
+    const { east, west, north } = stage;
+    east.to('north').isDown = true;
+    write(east, 0, 16);
+    await stage.pass(1_000);
+    west.to('north').delayMs = 2_000;
+    const call = west.replication.sendCopiesOf('east', { peer: 'north' });
+    await stage.pass(100);
+    await stage.settle(east.replication.addPeer('north', east.peer('north', { topics: () => false })));
+    write(east, 16, 32);
+
+    expect(await stage.settle(call)).toMatchObject([{ isComplete: true }]);
+    expect(byKey(messagesOn(north))).toEqual(written(['east', 0, 16]));
+  });
+});
