@@ -86,6 +86,26 @@ describe('readTopic', () => {
 });
 
 describe('sendCopiesOf', () => {
+  it('finds no gap in the keys for which an earlier call has brought no message', async () => {
+    const stage = newRegions({ without: ['saveLayout'] });
+    const { east, west, north } = stage;
+    for (const cluster of [east, west, north]) cluster.create(TOPIC, layoutWith(cluster === north ? 2 : 1));
+    east.to('north').isDown = true;
+    for (const cluster of [east, west, north]) cluster.start();
+    east.produce(TOPIC, 'k1=east.1');
+    await stage.pass(2_000);
+    await stage.settle(west.replication.sendCopiesOf('east', { peer: 'north' }));
+    east.store.restore({ topics: new Map(), state: undefined });
+    east.start();
+
+    const results = await stage.settle(north.replication.sendCopiesOf('east', { peer: 'east' }));
+    const consumer = new Consumer();
+    await consumer.readAll(east);
+
+    expect(results).toMatchObject([{ isComplete: true, copies: 1, topicsWithGaps: 0 }]);
+    expect([consumer.messages, consumer.gaps]).toEqual([['k1=east.1'], []]);
+  });
+
   it('sends no copy that has arrived during the call, because its origin can have excluded the peer meanwhile', async () => {
     const stage = await started();
     const { east, west, north } = stage;

@@ -15,6 +15,9 @@ const SOURCE = /^\d+(@\d+)?(~[\w-]*)?$/;
 
 export interface Holdings {
   readonly frontier: Frontier;
+  /** Its parts from the stocks. */
+  readonly stored: Frontier;
+  readonly refilled: Frontier;
   readonly audience: Audience | undefined;
   /** Of each active segment. */
   readonly stocks: ReadonlyMap<number, Stock>;
@@ -31,7 +34,9 @@ export async function readHoldings(topic: TopicWrites<unknown>, layout: Layout, 
     const ofStock = [...stock.stored.places(), ...stock.refilled.places()].filter((place) => place.origin === origin);
     frontier = frontier.join(Frontier.of([...(await placesInWindows(topic, segment, origin)), ...ofStock]));
   }
-  return { frontier, audience, stocks };
+  const partOf = (part: 'stored' | 'refilled'): Frontier =>
+    Frontier.of([...stocks.values()].flatMap((stock) => stock[part].places().filter((place) => place.origin === origin)));
+  return { frontier, stored: partOf('stored'), refilled: partOf('refilled'), audience, stocks };
 }
 
 /** The windows also know the copies without a tag. */

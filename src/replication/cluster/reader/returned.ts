@@ -2,7 +2,7 @@
 import type { Frontier } from '../../../modules/dedup-keys/index.js';
 import { isAfter } from '../../../modules/entry/index.js';
 import { overlaps } from '../../../modules/ring/index.js';
-import { readStock, type Tag } from '../origins/index.js';
+import { GAP_LIFE, readStock, type Tag } from '../origins/index.js';
 import type { PageBuilder } from './page.js';
 import { tagOf } from './places.js';
 import type { Source } from './start.js';
@@ -16,7 +16,9 @@ export function withReturnedCopies<Data>(
 ): Visitor<Data> {
   async function returnedBefore(segmentId: number, { position }: Tag) {
     const { stored } = await readStock(reads, segmentId);
-    return stored.places().filter((place) => place.origin === cluster && isAfter(position, place.position));
+    const returned = stored.places().filter((place) => place.origin === cluster && isAfter(position, place.position));
+    // After a fork, such copies can also follow the own batch, so the gap must not hide them.
+    return returned.map((place) => ({ ...place, life: GAP_LIFE }));
   }
 
   return {

@@ -80,6 +80,7 @@ export function takeRefill<Data>(
     const plan = new RefillPlan<Data>(layout, holdings, held, codec);
     plan.passGaps(origin, Frontier.parse(refill.gaps));
     for (const [i, tag] of tags.entries()) plan.take(tag, batches[i] as Data);
+    plan.passEmpty(origin, Frontier.parse(refill.empty ?? ''));
     const copies = await storePlan(topic, plan, origin, refill);
     return { type: 'refilled', state: 'stored', frontier: plan.held.compact().toString(), copies };
   });
@@ -115,6 +116,13 @@ class RefillPlan<Data> {
       tagger.stored = tagger.stored.join(inSegment);
     }
     this.held = this.held.join(Frontier.of(places));
+  }
+
+  /** No reader misses a message there, and no copy is hidden. */
+  passEmpty(origin: string, empty: Frontier): void {
+    const passed = Frontier.of(lackedBy(this.held, empty, origin).map((place) => ({ ...place, life: GAP_LIFE })));
+    this.held = this.held.join(passed);
+    this.#refilled = this.#refilled.join(passed);
   }
 
   take(tag: Tag, batch: Data): void {

@@ -4,7 +4,7 @@ import type { Layout } from '../../../modules/layout/index.js';
 import type { ClusterClock } from '../clock.js';
 import type { PeerLink, RefillLoad } from '../link/index.js';
 import type { TopicRule } from '../options.js';
-import { type Audience, readHoldings } from '../origins/index.js';
+import { type Holdings, readHoldings } from '../origins/index.js';
 import { layoutOf, readFacts } from '../records.js';
 import type { ClusterSettings } from '../settings.js';
 import type { TopicFacts, TopicId } from '../store.js';
@@ -32,13 +32,11 @@ export interface RefillContext<Data> {
 }
 
 /** What this cluster has had of one origin in a topic. */
-export interface Had {
+export interface Had extends Omit<Holdings, 'stocks'> {
   readonly topic: TopicId;
   readonly origin: string;
   readonly facts: TopicFacts;
   readonly layout: Layout;
-  readonly frontier: Frontier;
-  readonly audience: Audience | undefined;
 }
 
 /** Returns undefined for a missing topic. */
@@ -47,8 +45,8 @@ export function readHad<Data>({ access }: RefillContext<Data>, name: string, ori
     const facts = await readFacts(topic);
     if (!facts.exists) return undefined;
     const layout = layoutOf(facts);
-    const { frontier, audience } = await readHoldings(topic, layout, origin);
-    return { topic: { name, generation: facts.generation }, origin, facts, layout, frontier, audience };
+    const holdings = await readHoldings(topic, layout, origin);
+    return { topic: { name, generation: facts.generation }, origin, facts, layout, ...holdings };
   });
 }
 

@@ -78,8 +78,7 @@ export class TopicRefill<Data> implements Visitor<Data> {
 
     const isAtEnd = await new Walk(this.#reads, had.layout, new Map()).run(this);
     await this.#send();
-    // The last copies of some keys are deleted, or have no tag.
-    if (isAtEnd && this.#passGaps(lackedBy(this.#planned, had.frontier, origin))) await this.#send();
+    if (isAtEnd) await this.#sendEnd();
     return { isWithheld: false, gaps: this.#gaps };
   }
 
@@ -117,6 +116,16 @@ export class TopicRefill<Data> implements Visitor<Data> {
     return answer;
   }
 
+  /** The frontier of this cluster can be beyond its last copies. */
+  async #sendEnd(): Promise<void> {
+    const { origin, frontier, stored, refilled } = this.had;
+    const deleted = lackedBy(this.#planned, stored, origin);
+    const untagged = lackedBy(this.#planned.join(stored).join(refilled), frontier, origin);
+    if (!this.#passGaps([...deleted, ...untagged])) return;
+    this.#next.empty = Frontier.of(lackedBy(this.#planned, refilled, origin));
+    await this.#send();
+  }
+
   /** Returns false if the refill must stop before these gaps. */
   #passGaps(gaps: readonly OriginPlace[]): boolean {
     this.#gaps.push(...gaps);
@@ -142,15 +151,15 @@ export class TopicRefill<Data> implements Visitor<Data> {
 
   async #send(): Promise<void> {
     const { had, state } = this;
-    const { batches, batchBytes, tags, gaps } = this.#next;
-    if (batches.length === 0 && gaps.places().length === 0) return;
+    const { batches, batchBytes, tags, gaps, empty } = this.#next;
+    if (batches.length === 0 && gaps.join(empty).places().length === 0) return;
     this.#next = newRequest();
     this.rules.checkSignal();
     // After a failover between two reads, a segment could lack copies that come before those of its children.
     const { life, generation } = await readFacts(this.#reads);
     if (life !== had.facts.life || generation !== had.topic.generation)
       throw new Error('the store has changed during the call');
-    const refill = { expected: this.#confirmed.toString(), gaps: gaps.toString(), audience: this.#audience, tags };
+    const refill = { expected: this.#confirmed.toString(), gaps: gaps.toString(), empty: empty.toString(), audience: this.#audience, tags };
     const answer = await askPeer(this.peer, had, { refill, load: { batches, batchBytes } });
     this.#confirmed = frontierOf(answer, had.topic);
     if (!('copies' in answer)) throw new Error('the peer has lost copies during the call');
@@ -164,8 +173,9 @@ interface NextRequest<Data> {
   readonly tags: string[];
   batchBytes: number;
   gaps: Frontier;
+  empty: Frontier;
 }
 
 function newRequest<Data>(): NextRequest<Data> {
-  return { batches: [], tags: [], batchBytes: 0, gaps: Frontier.of() };
+  return { batches: [], tags: [], batchBytes: 0, gaps: Frontier.of(), empty: Frontier.of() };
 }

@@ -67,7 +67,8 @@ export class ConsumerJudge {
   #judgeGap(consumer: Consumer, before: Look, { origin, range, upTo }: Gap): void {
     const { world } = this;
     world.count(`gaps in ${world.kind} courses`);
-    if (!this.#mayMeetGap(consumer)) {
+    const isOwnFork = origin === before.site.name && world.forked.has(origin);
+    if (!isOwnFork && !this.#mayMeetGap(consumer)) {
       world.complain(`a false gap: ${consumer.name} is told of ${origin} up to ${upTo} on ${before.site.name}`);
     }
     const stored = before.site.stored();

@@ -1,0 +1,21 @@
+import { describe, expect, it } from 'vitest';
+import { sampleOf } from '../../support/cases.js';
+import { runCourse } from './regions/course.js';
+import { KINDS, kindOf } from './regions/kinds.js';
+
+const FIRST_SEED = 6_000;
+const SEEDS = Array.from({ length: 24 }, (_, i) => FIRST_SEED + i);
+
+describe('random courses with moving consumers and lost clusters', () => {
+  for (const kind of Object.keys(KINDS)) {
+    it.each(sampleOf(SEEDS.filter((seed) => kindOf(seed) === kind)))(
+      `the ${kind} course %i draws no complaint`,
+      async (seed) => {
+        const { complaints, counts } = await runCourse(seed);
+
+        expect(complaints).toEqual([]);
+        expect(counts.get('consumed messages')).toBeGreaterThan(0);
+      },
+    );
+  }
+});
