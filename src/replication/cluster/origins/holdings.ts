@@ -35,7 +35,9 @@ export async function readHoldings(topic: TopicWrites<unknown>, layout: Layout, 
     frontier = frontier.join(Frontier.of([...(await placesInWindows(topic, segment, origin)), ...ofStock]));
   }
   const partOf = (part: 'stored' | 'refilled'): Frontier =>
-    Frontier.of([...stocks.values()].flatMap((stock) => stock[part].places().filter((place) => place.origin === origin)));
+    Frontier.of(
+      [...stocks.values()].flatMap((stock) => stock[part].places().filter((place) => place.origin === origin)),
+    );
   return { frontier, stored: partOf('stored'), refilled: partOf('refilled'), audience, stocks };
 }
 

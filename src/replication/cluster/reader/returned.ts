@@ -40,5 +40,7 @@ export function withReturnedCopies<Data>(
 }
 
 function hasLife(frontier: Frontier, { origin, life, range }: Tag): boolean {
-  return frontier.places().some((place) => place.origin === origin && place.life === life && overlaps(place.range, range));
+  return frontier
+    .places()
+    .some((place) => place.origin === origin && place.life === life && overlaps(place.range, range));
 }

@@ -53,7 +53,9 @@ export function tagCopies<Data>(
   const { job, origin } = arrival;
   const { stock } = target;
   const tagger = new Tagger<Data>(stock.stored);
-  const leftOut = runs.flatMap(({ index, batches }) => tagRun(arrival, target, tagger, job.runs[index] as Run, batches));
+  const leftOut = runs.flatMap(({ index, batches }) =>
+    tagRun(arrival, target, tagger, job.runs[index] as Run, batches),
+  );
   const { batches, tags, stored } = tagger;
   if (job.audience === undefined) return { batches, tags };
   const audience = audienceWithCopies(stock.audiences.get(origin), checkedAudience(job.audience));

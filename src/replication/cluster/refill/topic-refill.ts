@@ -159,7 +159,13 @@ export class TopicRefill<Data> implements Visitor<Data> {
     const { life, generation } = await readFacts(this.#reads);
     if (life !== had.facts.life || generation !== had.topic.generation)
       throw new Error('the store has changed during the call');
-    const refill = { expected: this.#confirmed.toString(), gaps: gaps.toString(), empty: empty.toString(), audience: this.#audience, tags };
+    const refill = {
+      expected: this.#confirmed.toString(),
+      gaps: gaps.toString(),
+      empty: empty.toString(),
+      audience: this.#audience,
+      tags,
+    };
     const answer = await askPeer(this.peer, had, { refill, load: { batches, batchBytes } });
     this.#confirmed = frontierOf(answer, had.topic);
     if (!('copies' in answer)) throw new Error('the peer has lost copies during the call');

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { runCourse } from './course.js';
 
-const PROGRESS_EVERY = 250;
+const PROGRESS_EVERY = 50;
 
 const [count = 100, first = randomInt(2 ** 30)] = process.argv.slice(2).map(Number);
 if (!Number.isSafeInteger(count) || !Number.isSafeInteger(first) || count < 1) {
