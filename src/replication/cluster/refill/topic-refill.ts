@@ -78,8 +78,7 @@ export class TopicRefill<Data> implements Visitor<Data> {
 
     const isAtEnd = await new SegmentWalk(this.#reads, had.layout, new Map()).run(this);
     await this.#send();
-    // The last copies of some keys are deleted, or have no tag.
-    if (isAtEnd && this.#passGaps(lackedBy(this.#planned, had.frontier, origin))) await this.#send();
+    if (isAtEnd) await this.#sendEnd();
     return { isWithheld: false, gaps: this.#gaps };
   }
 
@@ -92,6 +91,8 @@ export class TopicRefill<Data> implements Visitor<Data> {
     for (const [i, batch] of batches.entries()) {
       const tag = batch.isCopy && batch.tag ? parseTag(batch.tag) : undefined;
       if (tag?.origin !== this.had.origin || refillBarOf(this.#planned, tag).includes(tag)) continue;
+      // This copy has come during the call, so the audience can be older than it.
+      if (!this.had.frontier.includes(tag)) continue;
       const gaps = placesBefore(tag).filter((place) => !this.#planned.hasPassed(place));
       // The peer passes the gaps of a request before it takes the copies.
       if (gaps.length > 0 || !this.#hasRoomFor(batch)) await this.#send();
@@ -113,6 +114,16 @@ export class TopicRefill<Data> implements Visitor<Data> {
       answer = await askPeer(peer, had);
     }
     return answer;
+  }
+
+  /** The frontier of this cluster can be beyond its last copies. */
+  async #sendEnd(): Promise<void> {
+    const { origin, frontier, stored, refilled } = this.had;
+    const deleted = lackedBy(this.#planned, stored, origin);
+    const untagged = lackedBy(this.#planned.join(stored).join(refilled), frontier, origin);
+    if (!this.#passGaps([...deleted, ...untagged])) return;
+    this.#next.empty = Frontier.of(lackedBy(this.#planned, refilled, origin));
+    await this.#send();
   }
 
   /** Returns false if the refill must stop before these gaps. */
@@ -140,15 +151,21 @@ export class TopicRefill<Data> implements Visitor<Data> {
 
   async #send(): Promise<void> {
     const { had, state } = this;
-    const { batches, batchBytes, tags, gaps } = this.#next;
-    if (batches.length === 0 && gaps.places().length === 0) return;
+    const { batches, batchBytes, tags, gaps, empty } = this.#next;
+    if (batches.length === 0 && gaps.join(empty).places().length === 0) return;
     this.#next = newRequest();
     this.rules.checkSignal();
     // After a failover between two reads, a segment could lack copies that come before those of its children.
     const { life, generation } = await readFacts(this.#reads);
     if (life !== had.facts.life || generation !== had.topic.generation)
       throw new Error('the store has changed during the call');
-    const refill = { expected: this.#confirmed.toString(), gaps: gaps.toString(), audience: this.#audience, tags };
+    const refill = {
+      expected: this.#confirmed.toString(),
+      gaps: gaps.toString(),
+      empty: empty.toString(),
+      audience: this.#audience,
+      tags,
+    };
     const answer = await askPeer(this.peer, had, { refill, load: { batches, batchBytes } });
     this.#confirmed = frontierOf(answer, had.topic);
     if (!('copies' in answer)) throw new Error('the peer has lost copies during the call');
@@ -162,8 +179,9 @@ interface NextRequest<Data> {
   readonly tags: string[];
   batchBytes: number;
   gaps: Frontier;
+  empty: Frontier;
 }
 
 function newRequest<Data>(): NextRequest<Data> {
-  return { batches: [], tags: [], batchBytes: 0, gaps: Frontier.of() };
+  return { batches: [], tags: [], batchBytes: 0, gaps: Frontier.of(), empty: Frontier.of() };
 }
