@@ -267,6 +267,8 @@ describe('a cluster that is rebuilt or restored', () => {
 
     expect(await send(stage, west, 'east')).toMatchObject(COMPLETE);
     expect(byKey(messagesOn(east))).toEqual(written(['east', 0, 80]));
+    await stage.pass(90_000);
+    expect(east.replication.status().problems).toEqual([]);
   });
 
   it('gets no message after a newer one of its producers', async () => {

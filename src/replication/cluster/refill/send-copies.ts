@@ -1,6 +1,6 @@
 /** The call `sendCopiesOf`: the refills of all topics for all peers. */
 import type { OriginPlace } from '../../../modules/dedup-keys/index.js';
-import { formatSourcePosition } from '../../../modules/entry/index.js';
+import { comparePositions, formatSourcePosition } from '../../../modules/entry/index.js';
 import { checkList, checkObject, IsthmusError, messageOf, refuseArgument, show } from '../../../modules/errors.js';
 import { TICK_MS } from '../../../modules/tasks/index.js';
 import { checkClusterName } from '../settings.js';
@@ -135,13 +135,13 @@ class PeerRefill<Data> {
     const had = await readHad(context, topic, this.origin);
     if (had === undefined || had.frontier.places().length === 0) return;
     const { isWithheld, gaps } = await new TopicRefill(context, sender, had, rules, state).run();
-    const [gap] = gaps;
+    const [gap] = gaps.toSorted((a, b) => comparePositions(a.position, b.position));
     if (isWithheld) this.#withheldTopics++;
     if (gap === undefined) return;
     this.#topicsWithGaps++;
     if (rules.acceptsGaps) this.#note(`In the topic ${show(topic)}, the peer has given up ${describeGap(gap)}.`);
     else {
-      const remedy = 'Make this call on each other cluster, and then here again. If the gap remains, pass acceptGaps.';
+      const remedy = 'Make this call on each other cluster, and then here again. If the gap remains, pass acceptGaps, first on the cluster that names the lowest position.';
       this.#fail(
         `In the topic ${show(topic)}, the peer lacks ${describeGap(gap)}, which this cluster cannot send. ${remedy}`,
       );
