@@ -237,5 +237,6 @@ it.each([
     await expect.poll(() => messagesIn(effects), PATIENCE).toEqual(all);
     await stopConsumer();
     expect(gaps).toEqual([]);
+    expect(rebuilt.replication.status().problems).toEqual([]);
   },
 );
