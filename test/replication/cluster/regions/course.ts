@@ -10,7 +10,7 @@ const HEALING_MS = 150_000;
 /** A difference shows after two looks. */
 const COMPARISON_MS = 7_000;
 
-export type Outcome = Pick<World, 'kind' | 'complaints' | 'story' | 'counts'>;
+export type Outcome = Pick<World, 'kind' | 'complaints' | 'knownComplaints' | 'story' | 'counts'>;
 
 export async function runCourse(seed: number): Promise<Outcome> {
   const world = new World(seed);

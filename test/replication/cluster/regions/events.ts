@@ -1,6 +1,7 @@
 /** What can happen to one cluster in a step of a course. */
 import { planParts } from '../../../../src/modules/re-batcher/index.js';
 import { FULL_RANGE } from '../../../../src/modules/ring/index.js';
+import type { ManualOperation } from '../../../../src/replication/convergence/index.js';
 import type { Consumer } from './consumer.js';
 import { Host, type Link } from './host.js';
 import type { EventName } from './kinds.js';
@@ -31,9 +32,15 @@ export class Events implements Record<EventName, () => unknown> {
     consumer.begin(() => consumer.read(this.world.dice.pick([1, 2, 3, 5, 8, 100])));
   }
 
+  /** The short page before the move can end between two parts of one batch. */
   move(): void {
-    const consumer = this.#anyConsumer();
-    consumer.begin(async () => consumer.moveTo(this.host));
+    const { dice, consumers } = this.world;
+    const consumer = dice.pick(consumers.filter(({ habit }) => habit === 'moves'));
+    consumer?.begin(async () => {
+      if (dice.oneIn(2)) await consumer.read(1);
+      consumer.moveTo(this.host);
+      if (dice.oneIn(2)) await consumer.read(100);
+    });
   }
 
   joinOldToken(): void {
@@ -77,11 +84,11 @@ export class Events implements Record<EventName, () => unknown> {
     if (world.layouts !== 'changing' || segment === undefined) return;
     const { segmentId, range } = segment;
     const splits = BOUNDARIES.filter(() => world.dice.oneIn(3));
-    const operation = world.dice.pick([
+    const operation = world.dice.pick<ManualOperation>([
       { type: 'split', segmentId },
       { type: 'rebucket', segmentId, splits },
       { type: 'merge', boundary: range.start || range.end + 1 },
-    ] as const);
+    ]);
     for (const { name, replication } of operation.type === 'merge' ? world.survivors : [host]) {
       world.tell(`${name} asks for ${JSON.stringify(operation)}`);
       world.mayFail(replication?.changeLayout(TOPIC, operation));

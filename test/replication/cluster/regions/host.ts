@@ -26,6 +26,7 @@ export class Host {
   /** Undefined while the cluster is lost. */
   replication: ClusterReplication<string> | undefined;
   hasReportedTrimmed = false;
+  hadTopicAtRemoval = true;
   #signal = { aborted: false };
 
   constructor(
@@ -41,6 +42,7 @@ export class Host {
     if (this.replication === undefined) throw new Error(`${this.name} is lost`);
     for (const message of messagesIn(this.world.messages, request.batches)) {
       if (message.origin === request.from) this.site.offered.add(message);
+      else this.site.refilledOrigins.add(message.origin);
     }
     return this.replication.receive(request);
   };

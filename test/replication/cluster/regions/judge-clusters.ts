@@ -29,7 +29,7 @@ export class ClusterJudge {
     for (const later of world.messages.slice(message.number + 1)) {
       if (later.key !== message.key || later.origin !== message.origin || !site.had.has(later)) continue;
       if (this.#mayFollow(site, message, later)) world.count('lost messages that a cluster stores after newer ones');
-      else world.complain(`a cluster reorders: ${site.name} stores ${nameOf(message)} after ${later.number}`);
+      else world.complainOf(site, message, `a cluster reorders: ${site.name} stores ${nameOf(message)} after ${later.number}`);
     }
   }
 
@@ -43,7 +43,7 @@ export class ClusterJudge {
 
   judgeEqual(origin: string, hosts?: Host[]): void {
     for (const { host, message } of this.lacksOf(origin, hosts)) {
-      this.world.complain(`a cluster misses: ${host.name} lacks ${nameOf(message)} after the procedure`);
+      this.world.complainOf(host.site, message, `a cluster misses: ${host.name} lacks ${nameOf(message)} after the procedure`);
     }
   }
 
@@ -52,8 +52,9 @@ export class ClusterJudge {
     for (const { host, message } of this.lacksOf(origin)) {
       this.world.count('messages in which survivors have differed');
       const holders = this.#holdersOf(message, host);
-      // A cluster does not ask a peer about a topic that it keeps from that peer.
-      const sides = holders.every((holder) => host.isExcluding(holder)) ? holders : [host, ...holders];
+      // A cluster does not ask a peer about a topic that it lacks, or keeps from that peer.
+      const asks = host.hadTopicAtRemoval && !holders.every((holder) => host.isExcluding(holder));
+      const sides = asks ? [host, ...holders] : holders;
       const calm = sides.find(({ replication }) => replication?.status().health === 'healthy');
       if (calm === undefined) continue;
       return this.world.complain(`false health: ${calm.name} is healthy, and ${host.name} lacks ${nameOf(message)}`);
@@ -79,11 +80,12 @@ export class ClusterJudge {
     return lostAt !== undefined && this.world.messages.slice(lostAt).some((other) => other.origin === origin);
   }
 
-  /** A late request of the origin can bring a message that the origin has lost or reported as `trimmed`. The branches of a fork have no order. */
+  /** The origin can still bring a message that was lost or given up. The branches of a fork have no order. */
   #mayFollow(site: Site, message: Message, later: Message): boolean {
     const isLost = wasLostBefore(message, later);
     if (this.world.forked.has(message.origin) && (isLost || !later.earlier.includes(message))) return true;
-    return (isLost || this.isTrimmed(message)) && site.offered.has(message);
+    const isGivenUp = site.givenUp.has(message) || message.leftOutFor.has(site.name) || this.isTrimmed(message);
+    return (isLost || isGivenUp) && site.offered.has(message);
   }
 
   #isOwed(host: Host, message: Message): boolean {

@@ -27,7 +27,7 @@ export class ConsumerJudge {
     this.#excuseHoles(consumer, before);
     for (const gap of page.gaps) this.#judgeGap(consumer, before, gap);
     for (const message of messagesIn(world.messages, page.batches)) {
-      if (!had.has(message)) this.#judgeNew(consumer, message);
+      if (!had.has(message)) this.#judgeNew(consumer, before.site, message);
       else if (page.mayRepeat) world.count('announced repeats');
       else world.complain(`a consumer repeats: ${consumer.name} gets ${nameOf(message)} again`);
       had.add(message);
@@ -86,11 +86,11 @@ export class ConsumerJudge {
     return kind === 'harsh' || (kind === 'healthy' && hasMoved && !isVerbatim);
   }
 
-  #judgeNew({ name, progress: { had, excused } }: Consumer, message: Message): void {
+  #judgeNew({ name, progress: { had, excused } }: Consumer, site: Site, message: Message): void {
     const { world } = this;
     world.count('consumed messages');
     const passed = message.earlier.find((one) => !had.has(one) && !excused.has(one) && !wasLostBefore(one, message));
     if (passed === undefined) return;
-    world.complain(`a consumer passes in silence: ${name} gets ${nameOf(message)} without ${nameOf(passed)}`);
+    world.complainOf(site, passed, `a consumer passes in silence: ${name} gets ${nameOf(message)} without ${nameOf(passed)}`);
   }
 }

@@ -76,6 +76,7 @@ export async function repairLinks(world: World): Promise<void> {
 export function removeLost(world: World, host: Host): void {
   for (const link of host.links) {
     if (link.peer.replication !== undefined) continue;
+    host.hadTopicAtRemoval &&= host.site.layout !== undefined;
     link.state = 'out';
     link.hasEverExcluded = true;
     world.tell(`${host.name} removes ${link.peer.name}`);

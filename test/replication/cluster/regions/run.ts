@@ -11,11 +11,15 @@ if (!Number.isSafeInteger(count) || !Number.isSafeInteger(first) || count < 1) {
 
 const totals = new Map<string, number>();
 let failures = 0;
+let known = 0;
 for (let seed = first; seed < first + count; seed++) {
-  const { kind, complaints, story, counts } = await runCourse(seed);
+  const { kind, complaints, knownComplaints, story, counts } = await runCourse(seed);
   for (const [what, times] of counts) totals.set(what, (totals.get(what) ?? 0) + times);
   if (count === 1) console.log(story.join('\n'));
-  if (complaints.length > 0) {
+  if (knownComplaints > 0 && knownComplaints === complaints.length) {
+    known++;
+    console.log(`seed ${seed} shows the known fault: ${complaints[0]}`);
+  } else if (complaints.length > 0) {
     failures++;
     console.log(`seed ${seed} (${kind}) fails: ${complaints[0]?.replaceAll(/\s+/g, ' ')}`);
   }
@@ -23,6 +27,6 @@ for (let seed = first; seed < first + count; seed++) {
   if (done % PROGRESS_EVERY === 0) console.log(`${done} courses have run, and ${failures} have failed`);
 }
 console.log([...totals].map(([what, times]) => `${what}: ${times}`).join(', '));
-console.log(`${failures} of ${count} courses have failed, from seed ${first}`);
+console.log(`${failures} of ${count} courses have failed, and ${known} have shown the known fault, from seed ${first}`);
 if (failures > 0) console.log('To repeat one: npx tsx test/replication/cluster/regions/run.ts 1 SEED');
 process.exitCode = failures > 0 ? 1 : 0;

@@ -17,6 +17,8 @@ export class Site {
   had = new Set<Message>();
   /** The messages that their origin has sent to this cluster itself. */
   readonly offered = new Set<Message>();
+  /** The origins of which another cluster has brought copies. */
+  readonly refilledOrigins = new Set<string>();
   /** The messages that a call with `acceptGaps` could not bring. */
   readonly givenUp = new Set<Message>();
   /** A restore can bring them back. */

@@ -34,6 +34,7 @@ export class World {
   readonly clusterJudge = new ClusterJudge(this);
   readonly consumerJudge = new ConsumerJudge(this);
   readonly complaints: string[] = [];
+  knownComplaints = 0;
   readonly story: string[] = [];
   readonly counts = new Map<string, number>();
 
@@ -89,6 +90,12 @@ export class World {
   complain(complaint: string): void {
     this.complaints.push(complaint);
     this.tell(`COMPLAINT: ${complaint}`);
+  }
+
+  /** Counts the complaint as the known fault of the README if it meets that condition. */
+  complainOf(site: Site, { origin }: Message, complaint: string): void {
+    if (this.clone?.name === origin && site.refilledOrigins.has(origin)) this.knownComplaints++;
+    this.complain(complaint);
   }
 
   count(what: string, times = 1): void {
