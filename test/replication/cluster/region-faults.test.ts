@@ -1,6 +1,8 @@
 /** The faults that the courses in regions/ have found. */
 import { describe, expect, it } from 'vitest';
+import { tokenAt } from '../../../src/replication/index.js';
 import { byKey, Consumer, layoutWith, messagesOn, newRegions, TOPIC, write, written } from './region-stage.js';
+import { FORMAT } from './stage.js';
 
 async function started({ buckets = [1, 1, 1], isFixed = false } = {}) {
   const stage = newRegions(isFixed ? { without: ['saveLayout'] } : {});
@@ -82,6 +84,27 @@ describe('readTopic', () => {
     await consumer.readAll(north);
 
     expect([consumer.messages, consumer.gaps]).toEqual([['k1=east.1', 'k1=east.2'], []]);
+  });
+});
+
+describe('tokenAt', () => {
+  it('takes the own batches of a pruned segment for handled, also if each later segment has a position', async () => {
+    const stage = await started();
+    const { east, west, north } = stage;
+    write(east, 0, 16);
+    await stage.settle(east.replication.changeLayout(TOPIC, { type: 'split', segmentId: 0 }));
+    write(north, 0, 16);
+    await stage.pass(30_000);
+    expect(await stage.settle(east.replication.pruneSegments(TOPIC, () => true))).toEqual([0]);
+    const positions = new Map(
+      [1, 2].flatMap((id) => east.store.batches(TOPIC, id).map(({ position }) => [id, position] as const)),
+    );
+    const consumer = new Consumer();
+
+    consumer.token = await tokenAt(east.store, TOPIC, { cluster: 'east', format: FORMAT, positions });
+    await consumer.readAll(west);
+
+    expect([positions.size, consumer.messages]).toEqual([2, []]);
   });
 });
 

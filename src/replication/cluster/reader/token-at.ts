@@ -5,6 +5,7 @@ import { IsthmusError, refuseArgument, show } from '../../../modules/errors.js';
 import type { Layout } from '../../../modules/layout/index.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import { ownPosition } from '../../send-queue/internal.js';
+import { readPruned } from '../origins/index.js';
 import { layoutOf, readFacts } from '../records.js';
 import type { ClusterStore } from '../store.js';
 import { PAGE, PageBuilder, type PageRules } from './page.js';
@@ -111,6 +112,8 @@ async function withDeleted<Data>(
     room: () => PAGE,
     take: (segment, { batches }) => builder.take(segment, { batches, deletedUpTo: undefined }),
   };
+  // `readToEnd` looks for pruned segments only before a segment without a cursor.
+  builder.pass((await readPruned(source.reads)).places());
   await readToEnd(source, layout, walkFrom(source, handled, layout), builder, visitor);
   let { frontier } = handled;
   for (const { place, before } of builder.gaps) {

@@ -58,12 +58,15 @@ function trim(world: World, host: Host, segmentId: number, upTo: SourcePosition 
   world.count('deleted batches', deleted.length);
 }
 
-function noteDeletion({ messages }: World, { site, links }: Host, batches: readonly MemoryBatch<string>[]): void {
+function noteDeletion({ messages }: World, { site, links, replication }: Host, batches: readonly MemoryBatch<string>[]): void {
   const all = batches.map(({ data }) => data);
   for (const message of messagesIn(messages, all)) site.everDeleted.add(message);
+  // A peer is not owed the batches that are deleted before its join has ended.
+  const started = replication?.status().peers.filter(({ state }) => state !== 'starting') ?? [];
+  const unjoined = links.filter(({ peer, state }) => state !== 'in' || !started.some((one) => one.peer === peer.name));
   const own = batches.filter(({ isCopy }) => !isCopy).map(({ data }) => data);
   for (const message of messagesIn(messages, own)) {
     message.isDeletedAtOrigin = true;
-    for (const { peer, state } of links) if (state !== 'in') message.leftOutFor.add(peer.name);
+    for (const { peer } of unjoined) message.leftOutFor.add(peer.name);
   }
 }
