@@ -1,11 +1,26 @@
 /** Presents a broker on `replicateCluster` to `testBroker`. The replication itself gives the backlog, and changes the layouts. */
-import { checkFunction, checkInteger, checkList, checkObject, IsthmusError, show } from '../../modules/errors.js';
+import {
+  checkFunction,
+  checkInteger,
+  checkList,
+  checkObject,
+  IsthmusError,
+  refuseArgument,
+  show,
+} from '../../modules/errors.js';
 import { type Shape, shapeOf } from '../../modules/join-lattice/index.js';
 import { siblingBoundaries } from '../../modules/merge-rule/index.js';
 import { equalBoundaries } from '../../modules/ring/index.js';
-import type { ClusterReplication, ClusterStore, Receive } from '../../replication/index.js';
+import {
+  type ClusterReplication,
+  type ClusterStore,
+  type MessageHashes,
+  type ReaderOptions,
+  type Receive,
+  readTopic,
+} from '../../replication/index.js';
 import { layoutOf, readFacts } from '../../replication/internal.js';
-import type { BrokerMessage, ConsumedBatch, OpenBroker } from './setup.js';
+import type { BrokerMessage, BrokerRegions, ConsumedBatch, OpenBroker } from './setup.js';
 
 /** The topic on which the test changes layouts, and which it never deletes. */
 const MAIN_TOPIC = 'orders';
@@ -22,6 +37,12 @@ export interface DeliveredBatch {
   readonly messages: readonly BrokerMessage[];
 }
 
+/** What the test needs to call `readTopic`: the `cluster` and the `format` that `replicateCluster` has got, and a way to open a batch. */
+export interface ClusterReader<Data> extends ReaderOptions<Data, MessageHashes> {
+  /** The messages of a batch, in their order. */
+  messagesOf(batch: Data): readonly BrokerMessage[];
+}
+
 /** A running broker on `replicateCluster`. Each function may return a promise, and need not call `wake`. */
 export interface ClusterBroker<Data> {
   readonly replication: ClusterReplication<Data>;
@@ -29,6 +50,8 @@ export interface ClusterBroker<Data> {
   readonly store: ClusterStore<Data>;
   /** The same store, opened again as a second process would open it. Leave it out if only one process at a time uses your store. */
   readonly secondStore?: ClusterStore<Data> | undefined;
+  /** For a store with `keepsTags`. With it, a consumer moves among the clusters. */
+  readonly reader?: ClusterReader<Data> | undefined;
   /** Does nothing if the topic exists, because a peer may have created it. */
   createTopic(topic: string): unknown;
   /** Deletes the topic on this cluster. Leave it out if your broker never deletes a topic. */
@@ -80,7 +103,21 @@ export async function openClusterBroker<Data>(broker: ClusterBroker<Data>): Prom
       consume: (topic) => consume(broker, topic),
     },
     stores: { topic: MAIN_TOPIC, first: store, second: broker.secondStore },
+    ...(store.keepsTags === true && { regions: regionsOf(broker) }),
     close: () => broker.close?.(),
+  };
+}
+
+function regionsOf<Data>({ replication, store, reader }: ClusterBroker<Data>): BrokerRegions {
+  return {
+    sendCopiesOf: (origin, options) => replication.sendCopiesOf(origin, options),
+    readPage:
+      reader &&
+      (async (token, maxBatches) => {
+        const { cluster, format } = reader;
+        const page = await readTopic(store, MAIN_TOPIC, { cluster, format, token, maxBatches });
+        return { ...page, messages: page.batches.flatMap((batch) => reader.messagesOf(batch)) };
+      }),
   };
 }
 
@@ -88,12 +125,21 @@ function checkClusterBroker<Data>(broker: ClusterBroker<Data>): void {
   checkObject('the broker', broker);
   for (const name of ['replication', 'store'] as const) checkObject(`\`${name}\` of the broker`, broker[name]);
   if (broker.secondStore !== undefined) checkObject('`secondStore` of the broker', broker.secondStore);
-  const { changes, topicsAtOnce } = broker.store;
+  if (broker.reader !== undefined) checkReader(broker.reader);
+  const { changes, topicsAtOnce, keepsTags = false } = broker.store;
+  if (typeof keepsTags !== 'boolean') refuseArgument('`keepsTags` of the store', keepsTags, 'true or false');
   if (changes !== undefined) checkFunction('`changes` of the store', changes);
   if (topicsAtOnce !== undefined) checkInteger('`topicsAtOnce` of the store', topicsAtOnce, 1);
   for (const name of ['createTopic', 'produce', 'consume'] as const) {
     checkFunction(`\`${name}\` of the broker`, broker[name]);
   }
+}
+
+function checkReader<Data>(reader: ClusterReader<Data>): void {
+  checkObject('`reader` of the broker', reader);
+  if (typeof reader.cluster !== 'string') refuseArgument('`reader.cluster` of the broker', reader.cluster, 'its name');
+  checkObject('`reader.format` of the broker', reader.format);
+  checkFunction('`reader.messagesOf` of the broker', reader.messagesOf);
 }
 
 /** A lag that is not known counts as a backlog. */

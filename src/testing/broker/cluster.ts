@@ -6,6 +6,7 @@ import type { HistoryPace } from './history-pace.js';
 import type { BrokerJudge, Place, Producer } from './judge.js';
 import {
   type BrokerProcess,
+  type BrokerRegions,
   type BrokerSetup,
   type BrokerStores,
   type BrokerTopics,
@@ -43,10 +44,16 @@ export class BrokerCluster {
 
   constructor(
     readonly name: ClusterName,
-    readonly setup: BrokerSetup<object>,
+    public setup: BrokerSetup<object>,
     private readonly world: { readonly pace: HistoryPace; readonly judge: BrokerJudge; readonly send: Send },
   ) {
     this.faults = new StoreFaults(world.pace);
+    this.takeSetup(setup);
+  }
+
+  /** The next process runs on this store. */
+  takeSetup(setup: BrokerSetup<object>): void {
+    this.setup = setup;
     setup.intercept?.(this.faults.step);
     setup.interceptDecode?.(this.faults.decodeStep);
   }
@@ -61,6 +68,10 @@ export class BrokerCluster {
 
   get stores(): BrokerStores | undefined {
     return this.broker?.stores;
+  }
+
+  get regions(): BrokerRegions | undefined {
+    return this.broker?.regions;
   }
 
   async open(): Promise<void> {

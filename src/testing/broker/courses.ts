@@ -25,7 +25,8 @@ import {
   writing,
 } from './course-parts.js';
 import { factCourses } from './fact-courses.js';
-import { type Action, type History, type Hook, KEYS } from './history.js';
+import { type Action, type Habits, type History, KEYS } from './history.js';
+import { withMovingConsumer } from './region-courses.js';
 import { LINK_FAULTS } from './simulated-link.js';
 import { topicCourses } from './topic-courses.js';
 
@@ -271,7 +272,7 @@ const races = listOf(oneOf(...RACES.flat()), 4, 6);
 /** The share of the histories with two restores. */
 const SECOND_RESTORES = 1 / 3;
 
-export function historyOf(seed: number, lacking: readonly Hook[]): History {
+export function historyOf(seed: number, { lacking, keepsTags }: Pick<Habits, 'lacking' | 'keepsTags'>): History {
   const random = seededRandom(seed);
   const stepsOfAll = (all: readonly (readonly Part[])[]) => all.flatMap((parts) => stepsOf(parts, random));
   const usual = [START, ...courses(random), ...races(random)];
@@ -283,5 +284,6 @@ export function historyOf(seed: number, lacking: readonly Hook[]): History {
   const secondRestore = stepsOfAll(hasSecond ? [restore(plain('consume', 'crash'), random)] : []);
   const facts = factCourses(lacking, random);
   const [ofFacts, ofTopics] = [stepsOfAll(facts), stepsOfAll(topicCourses(lacking, random))];
-  return { steps: [...beginning, ...ofFacts, ...ofTopics, ...end, ...secondRestore] };
+  const steps = [...beginning, ...ofFacts, ...ofTopics, ...end, ...secondRestore];
+  return { steps: keepsTags && !lacking.includes('reader') ? withMovingConsumer(steps, random) : steps };
 }

@@ -53,7 +53,10 @@ export interface PlainAction {
     | 'backUp'
     | 'restore'
     | 'failOver'
-    | 'breakDecode';
+    | 'breakDecode'
+    | 'lose'
+    | 'sendCopies'
+    | 'rebuild';
 }
 
 /** `lateness` counts usual pauses. A `secondWrite` is of another producer, so it need not wait for a `write` that is held. */
@@ -62,6 +65,7 @@ export type Action =
   | { readonly type: 'writeTopic'; readonly topic: string; readonly keys: readonly string[] }
   | { readonly type: 'deleteTopic'; readonly topic: string }
   | { readonly type: 'reshape'; readonly form: Form }
+  | { readonly type: 'readTopic'; readonly maxBatches?: number | undefined }
   | PlainAction
   | { readonly type: 'unreliableLink' | 'unreliableStore'; readonly seed: number }
   | { readonly type: 'strike'; readonly fault: LinkFault; readonly request: number; readonly lateness: number }
@@ -99,7 +103,10 @@ export type Hook =
   | 'backUp'
   | 'pauseReplica'
   | 'life'
-  | 'secondStore';
+  | 'secondStore'
+  | 'keepsTags'
+  | 'reader'
+  | 'shiftClock';
 
 /** What a run without faults has shown about a broker. */
 export interface Habits {
@@ -108,6 +115,8 @@ export interface Habits {
   /** The length of a tick. A copy needs a few. */
   readonly tickMs: number;
   readonly lacking: readonly Hook[];
+  /** False also for a broker that shows no store, and so lacks no hook for tags. */
+  readonly keepsTags: boolean;
 }
 
 export function requestOf({ requests }: Habits, pick: number): string {

@@ -5,7 +5,13 @@ import { outsideOfTest } from './outside-of-test.js';
 import { searchOn } from './search.js';
 import type { BrokerFactory } from './setup.js';
 
-export { type ClusterBroker, type ClusterRequests, type DeliveredBatch, openClusterBroker } from './cluster-broker.js';
+export {
+  type ClusterBroker,
+  type ClusterReader,
+  type ClusterRequests,
+  type DeliveredBatch,
+  openClusterBroker,
+} from './cluster-broker.js';
 export type {
   BrokerFactory,
   BrokerMessage,
@@ -33,6 +39,9 @@ const DUTIES: Readonly<Record<string, string>> = {
   pauseReplica: 'reads from a replica that lags',
   life: 'the life of the store: it has none, so a running copy of it, or a restore with a clock that is behind, can lose messages',
   secondStore: 'that all processes on one store name the same life',
+  keepsTags: 'consumers that move to another cluster, and the survivors of a lost cluster',
+  reader: 'consumers that move with `readTopic`',
+  shiftClock: 'that a new segment begins after its parents when the clock has gone back',
 };
 
 /**
@@ -40,6 +49,7 @@ const DUTIES: Readonly<Record<string, string>> = {
  * change their layouts, prune and crash, while requests between them are lost, late and repeated. Each consumer must get each
  * message once, in the order of its key, and in its segment and bucket. No copy may travel on, and no backlog may stay. A failure
  * is shrunk to a few steps. If the store of a broker on `replicateCluster` names its life or its changes, the test checks those too.
+ * If it has `keepsTags`, a consumer also moves among the clusters, and a cluster is lost and rebuilt.
  *
  * `setup` creates the store of the named cluster, anew for each history. The tutorial's broker in memory needs just under a
  * minute. Give the test a timeout of five minutes, or more for a store on a server. Throws `invalidArgument` for invalid seeds.
@@ -62,8 +72,9 @@ export function testBroker<Requests extends object>(
 ): void {
   const seeds = checkedSeeds(options.seeds ?? DEFAULT_SEEDS);
   const run = outsideOfTest(async () => {
-    const { search, lacking } = await searchOn(setup);
+    const { search, lossSearch, lacking } = await searchOn(setup);
     await searchHistories(search, seeds);
+    if (lossSearch !== undefined) await searchHistories(lossSearch, seeds);
     printUnchecked(
       'Broker',
       lacking.map((hook) => lackOfHook(hook, DUTIES[hook])),

@@ -13,7 +13,7 @@ export interface Place {
   readonly generation: number;
 }
 
-interface Written extends BrokerMessage {
+export interface Written extends BrokerMessage {
   /** Undefined in the first topic. */
   readonly place: Place | undefined;
   readonly number: number;
@@ -23,11 +23,13 @@ interface Written extends BrokerMessage {
   readonly contacts: Readonly<Record<ClusterName, number>>;
   /**
    * A message is `due` on all clusters once its producer has a confirmation, or any consumer has got it. It is `undone` if its
-   * origin has gone back to an earlier backup. The other clusters may then have it or not, at any place in the order.
+   * origin has gone back to an earlier backup, or is lost with the only copy. The other clusters may then have it or not, at any place in the order.
    */
   state: 'unconfirmed' | 'due' | 'undone';
   /** Once `expire` may have `deleted` it on its origin, and the origin has then `reported` a loss, the others may lack it. */
   retention: 'kept' | 'deleted' | 'reported';
+  /** True once its origin has been lost. `sendCopiesOf` then takes it from one survivor to the other. */
+  isOrphan: boolean;
 }
 
 interface Consumer {
@@ -42,14 +44,17 @@ const RESTORE_CODES: readonly unknown[] = ['restored', 'trimmed', 'sourceRestore
 export class BrokerJudge {
   /** Rises whenever a consumer gets a message. */
   deliveries = 0;
-  private hasRestored = false;
+  hasRestored = false;
+  /** True once a cluster has been told to prune or to expire. */
+  mayHaveDeleted = false;
+  private hasLostCluster = false;
   /** The clusters that may have deleted a batch before its copy. */
   private readonly deletingEarly = new Set<ClusterName>();
   /** For each further topic, the lowest generation that no cluster has deleted. */
   private readonly generations = new Map<string, number>();
   private falseReport: string | undefined;
   private readonly written = new Map<string, Written>();
-  private readonly consumers = forEachCluster((): Consumer => ({ received: new Set(), lastOfStream: new Map() }));
+  private readonly consumers = forEachCluster(newConsumer);
 
   /** `contactsOf` counts the requests and responses that have arrived between two clusters. */
   constructor(
@@ -72,6 +77,7 @@ export class BrokerJudge {
       place,
       state: 'unconfirmed',
       retention: 'kept',
+      isOrphan: false,
     });
     return { key, value };
   }
@@ -113,7 +119,7 @@ export class BrokerJudge {
       }
       return;
     }
-    if (this.hasRestored) return;
+    if (this.hasRestored || this.hasLostCluster) return;
     const cause = 'so a store has lost a write, or has returned a wrong window, progress or `deletedUpTo`';
     this.falseReport ??= `reports: ${cluster} reports \`${error.code}\` without a restore, ${cause}: ${messageOf(error)}`;
   }
@@ -122,10 +128,43 @@ export class BrokerJudge {
     if (this.falseReport !== undefined) throw new BrokenInvariant(this.falseReport);
   }
 
+  /** The messages that each consumer must get. */
+  dueMessages(): Written[] {
+    return [...this.written.values()].filter(
+      (message) => message.state === 'due' && message.retention !== 'reported' && !this.isTopicDeleted(message),
+    );
+  }
+
+  messagesFrom(origin: string): Written[] {
+    return [...this.written.values()].filter((message) => message.origin === origin);
+  }
+
+  segmentHashOf({ key }: Written): number {
+    return this.hashKey(key) >>> 16;
+  }
+
+  /** Call it when the consumers of the survivors have read all. The consumer of the lost cluster begins again. */
+  lose(cluster: ClusterName): void {
+    this.hasLostCluster = true;
+    this.consumers[cluster] = newConsumer();
+    for (const message of this.messagesFrom(cluster)) {
+      message.isOrphan = true;
+      if (!CLUSTERS.some((one) => this.consumers[one].received.has(message))) message.state = 'undone';
+    }
+  }
+
+  /** `sendCopiesOf(origin)` has said that the cluster is complete, and its consumer has read all. */
+  checkCompleted(cluster: ClusterName, origin: ClusterName): void {
+    const { received } = this.consumers[cluster];
+    const missing = this.dueMessages().find((message) => message.origin === origin && !received.has(message));
+    if (missing === undefined) return;
+    const found = `${cluster} lacks ${nameOf(missing)}, which a survivor has`;
+    throw new BrokenInvariant(`survivors: ${found}, although \`sendCopiesOf("${origin}")\` is complete`);
+  }
+
   /** Describes the first message that a consumer still lacks. */
   missing(): string | undefined {
-    for (const message of this.written.values()) {
-      if (message.state !== 'due' || message.retention === 'reported' || this.isTopicDeleted(message)) continue;
+    for (const message of this.dueMessages()) {
       const cluster = CLUSTERS.find((one) => !this.consumers[one].received.has(message));
       if (cluster === undefined) continue;
       const loss = `loss: the consumer on ${cluster} never gets ${nameOf(message)}`;
@@ -153,7 +192,7 @@ export class BrokerJudge {
     return place !== undefined && place.generation < (this.generations.get(place.topic) ?? 0);
   }
 
-  private identify(cluster: ClusterName, { key, value }: BrokerMessage): Written {
+  identify(cluster: ClusterName, { key, value }: BrokerMessage): Written {
     const message = this.written.get(value);
     if (message !== undefined && message.key === key) return message;
     throw new BrokenInvariant(
@@ -168,7 +207,7 @@ export class BrokerJudge {
     if (cluster === origin && (received.has(message) || message.state === 'undone')) {
       throw new BrokenInvariant(`loops: ${gets} again, so a copy has returned to its origin`);
     }
-    if (cluster !== origin && this.contactsOf(origin, cluster) === message.contacts[cluster]) {
+    if (cluster !== origin && !message.isOrphan && this.contactsOf(origin, cluster) === message.contacts[cluster]) {
       throw new BrokenInvariant(`loops: ${gets} without a request between the two, so a copy has travelled on`);
     }
     if (received.has(message)) throw new BrokenInvariant(`duplicates: ${gets} twice`);
@@ -190,7 +229,7 @@ export class BrokerJudge {
     const bucketOf = ({ key }: Written) =>
       entryBucketSplits.filter((split) => split <= (this.hashKey(key) & 0xffff)).length;
     for (const message of messages) {
-      const hash = this.hashKey(message.key) >>> 16;
+      const hash = this.segmentHashOf(message);
       if (hash < range.start || hash > range.end) {
         throw new BrokenInvariant(`placement: ${place} has ${nameOf(message)}, whose hash is ${hash}`);
       }
@@ -201,6 +240,10 @@ export class BrokerJudge {
       }
     }
   }
+}
+
+function newConsumer(): Consumer {
+  return { received: new Set(), lastOfStream: new Map() };
 }
 
 function checkTopic(cluster: ClusterName, message: Written, place: Place | undefined): void {
@@ -222,6 +265,6 @@ function makeDue(message: Written | undefined): void {
   if (message?.state === 'unconfirmed') message.state = 'due';
 }
 
-function nameOf({ number, key, origin, place }: Written): string {
+export function nameOf({ number, key, origin, place }: Written): string {
   return `message ${number} (${place === undefined ? '' : `topic ${place.topic}, `}key ${key}, from ${origin})`;
 }

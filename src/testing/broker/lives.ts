@@ -8,6 +8,7 @@ import { checkEnds } from './ends.js';
 import { type Hook, KEYS } from './history.js';
 import type { BrokerStores } from './setup.js';
 import { localBatchesOf, withStores } from './store-reads.js';
+import { EVENT_WORDS } from './words.js';
 import type { BrokerWorld } from './world.js';
 
 type Life = string | undefined;
@@ -21,13 +22,6 @@ interface Look {
 
 /** The crash after the second backup lets a count of starts go back. The last crash lets a count in memory go back. */
 const EVENTS = ['backUp', 'failOver', 'backUp', 'crash', 'restore', 'crash'] as const;
-
-const WORDS = {
-  backUp: 'after a backup',
-  crash: 'after a crash',
-  failOver: 'after a failover under the running broker',
-  restore: 'after a stop and a restore',
-};
 
 const RULES = {
   isNew:
@@ -63,7 +57,7 @@ export async function checkLives(world: BrokerWorld): Promise<void> {
     const needsBackUp = type !== 'crash';
     if (needsBackUp && east.setup.backUp === undefined) continue;
     await world.follow([{ type, cluster: 'east', peer: 'west', pause: 'none' }]);
-    const when = WORDS[type];
+    const when = EVENT_WORDS[type];
     const write = await checkWrite(east, when);
     checkKept(first.after, write.after, when);
     if (type === 'failOver' || type === 'restore') lives.checkNew(write.lives, when);

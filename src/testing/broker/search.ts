@@ -6,7 +6,9 @@ import { checkChanges, surveyChanges } from './changes.js';
 import { historyOf } from './courses.js';
 import { CLUSTERS, type ClusterName, type Habits, type History, type Hook, KEYS, type Step } from './history.js';
 import { checkLives, surveyLives } from './lives.js';
+import { lossHistoryOf } from './region-courses.js';
 import { type BrokerFactory, type BrokerSetup, type BrokerTopics, checkSetup } from './setup.js';
+import { checkTags, surveyTags } from './tags.js';
 import { describeHistory, RULES } from './words.js';
 import { BrokerWorld } from './world.js';
 
@@ -22,19 +24,26 @@ const LARGE = { padding: '€'.repeat(40_000), size: '120 kB' };
 /** A sender stores its progress within a second of a copy. */
 const PROGRESS_STORED = { ticks: 10, tickMs: 250 };
 
-/** `lacking` has the names of the missing hooks. Rejects if the broker fails without any fault. */
-export async function searchOn(
-  setup: BrokerFactory<object>,
-): Promise<{ search: Search<History>; lacking: readonly Hook[] }> {
+export interface Searches {
+  readonly search: Search<History>;
+  /** Its histories lose a cluster. Undefined for a store without `keepsTags`. */
+  readonly lossSearch: Search<History> | undefined;
+  /** The names of the missing hooks. */
+  readonly lacking: readonly Hook[];
+}
+
+/** Rejects if the broker fails without any fault. */
+export async function searchOn(setup: BrokerFactory<object>): Promise<Searches> {
   const { namesChanges, ...habits } = await survey(setup);
   const { lacking } = habits;
   if (!lacking.includes('life')) await tryLives(setup, habits);
+  if (habits.keepsTags) await tryTags(setup, habits);
   if (namesChanges) await tryChanges(setup, habits);
   await tryLargeMessages(setup, habits);
   if (!lacking.includes('expire')) await tryHarmlessRetention(setup, habits);
   const search: Search<History> = {
     suite: 'testBroker',
-    historyOf: (seed) => historyOf(seed, lacking),
+    historyOf: (seed) => historyOf(seed, habits),
     async failureOf(history, isInHurry) {
       const outcome = await inWorld(setup, habits, isInHurry, (world) => world.run(history.steps));
       return 'error' in outcome ? { history, error: outcome.error } : undefined;
@@ -42,7 +51,8 @@ export async function searchOn(
     simplify,
     describe: (history) => describeHistory(history, habits),
   };
-  return { search, lacking };
+  const lossSearch = { ...search, historyOf: (seed: number) => lossHistoryOf(seed, lacking) };
+  return { search, lossSearch: habits.keepsTags ? lossSearch : undefined, lacking };
 }
 
 /** Runs `work` on three new clusters. Rejects only if the setup or the teardown fails. */
@@ -52,16 +62,19 @@ async function inWorld<Result>(
   isInHurry: boolean,
   work: (world: BrokerWorld) => Promise<Result>,
 ): Promise<{ readonly result: Result } | { readonly error: unknown }> {
-  const made: BrokerSetup<object>[] = [];
+  const made = new Map<ClusterName, BrokerSetup<object>>();
   const create = async (cluster: ClusterName) => {
+    const lost = made.get(cluster);
+    made.delete(cluster);
+    await lost?.teardown?.();
     const one = await setup(cluster);
     checkSetup(one);
-    made.push(one);
+    made.set(cluster, one);
     return one;
   };
   try {
     const setups = { east: await create('east'), west: await create('west'), north: await create('north') };
-    const world = new BrokerWorld(setups, habits, isInHurry);
+    const world = new BrokerWorld(setups, habits, isInHurry, create);
     try {
       await world.open();
       const result = await work(world);
@@ -73,18 +86,21 @@ async function inWorld<Result>(
       return { error };
     }
   } finally {
-    for (const one of made) await one.teardown?.();
+    for (const one of made.values()) await one.teardown?.();
   }
 }
 
 /** Writes to each cluster without any fault, to learn the names of the broker's requests, its speed, and the missing hooks. */
 async function survey(setup: BrokerFactory<object>): Promise<Habits & { readonly namesChanges: boolean }> {
-  const unknown = { requests: [], tickMs: TICK_MS.withOwnTimers, lacking: [] };
+  const unknown = { requests: [], tickMs: TICK_MS.withOwnTimers, lacking: [], keepsTags: false };
+  let keepsTags = false;
   const outcome = await inWorld(setup, unknown, false, async (world) => {
     const { pace, clusters } = world;
     const { east } = clusters;
     for (const cluster of CLUSTERS) await clusters[cluster].produce(KEYS);
     const lackingOfLives = await surveyLives(east);
+    const lackingOfTags = surveyTags(east, lackingOfLives);
+    keepsTags = east.regions !== undefined;
     const namesChanges = await surveyChanges(east);
     await world.catchUp();
 
@@ -99,6 +115,7 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits & { readonly
     check(!intercept || pace.lastStatementMs !== undefined, 'the hook `intercept` does not report any statement');
     return {
       namesChanges,
+      keepsTags,
       requests: [...new Set(requests), ...carriers, ...carriers, ...carriers],
       tickMs: Math.max(leastMs, Math.ceil((pace.nowMs - startMs) / 4)),
       lacking: [
@@ -106,10 +123,13 @@ async function survey(setup: BrokerFactory<object>): Promise<Habits & { readonly
         ...lackingOfTopics(east.topics),
         ...(['intercept', 'interceptDecode', 'backUp', 'pauseReplica'] as const).filter((hook) => !east.setup[hook]),
         ...lackingOfLives,
+        ...lackingOfTags,
       ],
     };
   });
   if ('result' in outcome) return outcome.result;
+  // The receiver refuses the copies of a store that drops their tags, and the check of the tags explains that better.
+  if (keepsTags) await tryTags(setup, unknown, isAboutTags);
   throw explained(outcome.error, 'without any fault, when a producer writes to each cluster.');
 }
 
@@ -122,6 +142,16 @@ function lackingOfTopics(topics: BrokerTopics | undefined): Hook[] {
 async function tryLives(setup: BrokerFactory<object>, habits: Habits): Promise<void> {
   const outcome = await inWorld(setup, habits, false, checkLives);
   if ('error' in outcome) throw outcome.error;
+}
+
+/** A wrong tag shows in a history only by chance, and much later. So the test appends copies itself, and reads them. */
+async function tryTags(setup: BrokerFactory<object>, habits: Habits, counts = (_: unknown) => true): Promise<void> {
+  const outcome = await inWorld(setup, habits, false, checkTags);
+  if ('error' in outcome && counts(outcome.error)) throw outcome.error;
+}
+
+function isAboutTags(error: unknown): boolean {
+  return messageOf(error).startsWith('tags:');
 }
 
 /** In a history, `wake` hides a change that the store leaves out. So the test calls `changes` itself. */

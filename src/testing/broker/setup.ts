@@ -2,7 +2,7 @@
 import { checkFunction, checkObject } from '../../modules/errors.js';
 import type { Shape } from '../../modules/join-lattice/index.js';
 import type { Cell } from '../../modules/layout/index.js';
-import type { ClusterStore } from '../../replication/index.js';
+import type { ClusterReplication, ClusterStore, TopicPage } from '../../replication/index.js';
 import type { BackUpSetup, StepSetup } from '../steps.js';
 import type { SuiteSetup } from '../suite/index.js';
 
@@ -20,6 +20,11 @@ export interface BrokerSetup<Requests extends object> extends SuiteSetup, StepSe
    * function. That function ends when the replica has caught up.
    */
   readonly pauseReplica?: () => Promise<() => Promise<void> | void> | (() => Promise<void> | void);
+  /**
+   * For a store with `keepsTags`. From now on, the clock from which the store takes its positions differs by `ms` from the real time. The
+   * test passes a negative number, and then 0.
+   */
+  readonly shiftClock?: (ms: number) => unknown;
   /**
    * Your 32-bit hash of a key. Its high 16 bits choose the segment, and its low 16 bits the bucket. Default: `hashKey` of
    * `isthmus/send-queue`, which is Murmur3.
@@ -79,6 +84,8 @@ export interface OpenBroker<Requests extends object> {
   readonly topics?: BrokerTopics;
   /** @internal Only a broker on `replicateCluster` shows its store. */
   readonly stores?: BrokerStores;
+  /** @internal Only for a broker on `replicateCluster` whose store has `keepsTags`. */
+  readonly regions?: BrokerRegions;
   /** Releases files, connections and locks, after the signal has aborted. It must not flush. */
   close?(): unknown;
 }
@@ -90,6 +97,17 @@ export interface BrokerStores {
   readonly first: ClusterStore<unknown>;
   /** The same store, as another process has it. */
   readonly second: ClusterStore<unknown> | undefined;
+}
+
+/** The calls for the day on which a cluster is lost. */
+export interface BrokerRegions extends Pick<ClusterReplication<unknown>, 'sendCopiesOf'> {
+  /** Calls `readTopic` for the topic of `produce`. Undefined without a `reader`. */
+  readonly readPage: ((token: string | undefined, maxBatches: number | undefined) => Promise<MessagePage>) | undefined;
+}
+
+/** A page of `readTopic`, with the messages of its batches. */
+export interface MessagePage extends Pick<TopicPage<unknown>, 'token' | 'isAtEnd' | 'gaps' | 'mayRepeat'> {
+  readonly messages: readonly BrokerMessage[];
 }
 
 /** The topics beside the first one. The test chooses their names, and no fault of the store strikes these calls. */

@@ -1,4 +1,4 @@
-/** How the checks of a life and of `changes` read the store of a running broker. */
+/** How the checks of a life, of tags and of `changes` read the store of a running broker. */
 import { comparePositions, formatSourcePosition, type SourcePosition } from '../../modules/dedup-keys/index.js';
 import type { TopicFacts, TopicReads } from '../../replication/index.js';
 import { layoutOf } from '../../replication/internal.js';
@@ -35,10 +35,9 @@ export async function localBatchesOf(
   return batches;
 }
 
-async function* batchesOf(topic: TopicReads<unknown>, segmentId: number) {
-  let after: SourcePosition | undefined;
-  for (;;) {
-    const { batches } = await topic.read(segmentId, after, LIMIT);
+export async function* batchesOf(topic: TopicReads<unknown>, segmentId: number, start?: SourcePosition, limit = LIMIT) {
+  for (let after = start; ;) {
+    const { batches } = await topic.read(segmentId, after, limit);
     const last = batches.at(-1)?.position;
     // A `read` that ignores `after` must not hang the test.
     if (last === undefined || (after !== undefined && comparePositions(last, after) <= 0)) return;

@@ -30,6 +30,12 @@ export class FurtherTopics {
     await cluster.produceIn(place, keys);
   }
 
+  /** For a cluster with an empty store, in a history without deletions. */
+  async createOn(cluster: BrokerCluster): Promise<void> {
+    if (cluster.topics?.createsOnPeers) return;
+    for (const topic of this.names.keys()) await cluster.createTopic(topic);
+  }
+
   /** The first deletion of a generation ends the duty to deliver its messages. The other clusters follow with their own steps. */
   async delete(cluster: BrokerCluster, topic: string): Promise<void> {
     const name = this.nameOf(topic);

@@ -28,6 +28,13 @@ const PAUSES: Readonly<Record<Pause, string>> = {
   minute: '; more than a minute passes',
 };
 
+export const EVENT_WORDS = {
+  backUp: 'after a backup',
+  crash: 'after a crash',
+  failOver: 'after a failover under the running broker',
+  restore: 'after a stop and a restore',
+};
+
 export const RULES = {
   position:
     'Check that a write computes its position with `nextPosition`, under the lock of its segment. A time from before the lock, such as `now()` of PostgreSQL, can lie behind a batch that the loop has read.',
@@ -37,6 +44,17 @@ export const RULES = {
     'Check that a deletion raises the generation of the name, as `deleteTopic` of isthmus does, that `facts` keeps returning that generation, and that a new topic gets it. Delete the batches of that topic with it, and nothing of another topic.',
   replica:
     'Check that `read` asks the same server as `layout`. After a seal, the first empty read ends the segment, so the last batches are lost if a replica lacks them.',
+  tagIsKept:
+    'A store with `keepsTags` must store each tag with its copy, in the same transaction, and each `read` must return it unchanged.',
+  tagOfItsBatch: 'Each batch of an `append` has its own tag: store `tags[i]` with `batches[i]`, in that order.',
+  tagIsWhole: 'Store the whole tag. Most tags are short, but a tag after a merge can have thousands of characters.',
+  tagsNeedLife: 'A store with `keepsTags` must name its life, because a token must notice a failover or a restore.',
+  appendsAll: '`read` must return each batch of an `append`, in its order, and with `isCopy: true`.',
+  ownCopies:
+    '`read` must return each batch of an `append` with `isCopy: true`, also if `origin` is the name of this cluster. A rebuilt cluster gets its own messages back in that way.',
+  firstPosition:
+    'A store with `keepsTags` must begin each new segment after the last positions of its parents, whatever its clock says. Give `nextPosition` the highest position of the topic for the first batch of a segment.',
+  tags: 'Check that each `read` returns each copy with `isCopy: true` and the unchanged tag that `append` has got for it, and that each new segment begins after the last positions of its parents.',
 };
 
 export function describeHistory({ steps }: History, habits: Habits): string[] {
@@ -46,7 +64,15 @@ export function describeHistory({ steps }: History, habits: Habits): string[] {
 
 function lastLineOf(steps: readonly Step[]): string {
   const hasDeletion = steps.some(({ type }) => type === 'deleteTopic');
-  return `Then all faults end, ${hasDeletion ? 'the other clusters delete the same topics, ' : ''}and the clusters catch up.`;
+  const isLost = steps.findLast(({ type }) => type === 'lose' || type === 'rebuild')?.type === 'lose';
+  const events = [
+    'Then all faults end',
+    ...(hasDeletion ? ['the other clusters delete the same topics'] : []),
+    ...(isLost ? ['the lost cluster is rebuilt'] : []),
+    'and the clusters catch up.',
+  ];
+  const hasRead = steps.some(({ type }) => type === 'readTopic');
+  return `${events.join(', ')}${hasRead ? ' The consumer with the token reads on each cluster.' : ''}`;
 }
 
 /** Each step of a shrunk history is needed for its failure, so some steps point to the rule that the broker may have broken. */
@@ -58,6 +84,7 @@ function rulesOf(steps: readonly Step[]): string[] {
     ...(steps.some(({ type }) => type === 'expire') ? [RULES.deletion] : []),
     ...(steps.some(({ type }) => type === 'deleteTopic') ? [RULES.generation] : []),
     ...(steps.some(({ type }) => type === 'pauseReplica') ? [RULES.replica] : []),
+    ...(steps.some(({ type }) => type === 'readTopic' || type === 'lose') ? [RULES.tags] : []),
   ];
 }
 
@@ -84,6 +111,16 @@ function textOf(step: Step, habits: Habits): string {
       return `the replica of ${cluster} begins to lag`;
     case 'consume':
       return `the consumer on ${cluster} reads all that is there`;
+    case 'readTopic': {
+      const amount = step.maxBatches === undefined ? 'all that is there' : `a page of up to ${step.maxBatches} batches`;
+      return `the consumer with the token reads ${amount} on ${cluster}`;
+    }
+    case 'lose':
+      return `${cluster} is lost with its store`;
+    case 'sendCopies':
+      return 'each survivor calls `sendCopiesOf` for the lost cluster';
+    case 'rebuild':
+      return 'the lost cluster starts on an empty store, and the survivors call `sendCopiesOf` for it';
     case 'crash':
       return `${cluster} crashes, and starts again`;
     case 'cut':

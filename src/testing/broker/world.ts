@@ -16,6 +16,8 @@ import {
 } from './history.js';
 import { atMost, HistoryPace } from './history-pace.js';
 import { BrokerJudge } from './judge.js';
+import { LostCluster } from './lost-cluster.js';
+import { MovingConsumer } from './moving-consumer.js';
 import type { BrokerSetup } from './setup.js';
 import { SimulatedLink } from './simulated-link.js';
 import { LOOPS } from './store-faults.js';
@@ -53,7 +55,9 @@ export class BrokerWorld {
   private readonly links: Readonly<Record<ClusterName, Readonly<Record<ClusterName, SimulatedLink>>>>;
   private readonly judge: BrokerJudge;
   private readonly topics: FurtherTopics;
+  private readonly movingConsumer: MovingConsumer;
   private readonly patienceMs: number | undefined;
+  private lost: LostCluster | undefined;
   /** The last backup of each cluster. It is put back only once. */
   private readonly backups = new Map<BrokerCluster, () => Promise<void>>();
 
@@ -61,6 +65,7 @@ export class BrokerWorld {
     setups: Readonly<Record<ClusterName, BrokerSetup<object>>>,
     private readonly habits: Habits,
     private readonly isInHurry: boolean,
+    private readonly replaceStore: (cluster: ClusterName) => Promise<BrokerSetup<object>>,
   ) {
     this.patienceMs = setups.east.patienceMs;
     const pace = new HistoryPace(habits.tickMs, this.patienceMs);
@@ -77,6 +82,7 @@ export class BrokerWorld {
       () => this.all,
       (place) => judge.deleting(place),
     );
+    this.movingConsumer = new MovingConsumer(judge);
     [this.pace, this.links, this.judge] = [pace, links, judge];
   }
 
@@ -100,7 +106,7 @@ export class BrokerWorld {
     for (const link of this.allLinks) link.isCut = true;
     const errors: unknown[] = [];
     const keep = (error: unknown) => errors.push(error);
-    for (const cluster of this.all) {
+    for (const cluster of Object.values(this.clusters)) {
       await cluster.resumeReplica().catch(keep);
       await cluster.close().catch(keep);
     }
@@ -116,6 +122,7 @@ export class BrokerWorld {
     // A copy that travels on needs one more hop.
     await this.pass('usual');
     await this.catchUp();
+    await this.movingConsumer.finish(this.all);
   }
 
   async follow(steps: readonly Step[]): Promise<void> {
@@ -130,6 +137,7 @@ export class BrokerWorld {
   async catchUp(): Promise<void> {
     this.endFaults();
     await this.recover();
+    await this.rebuild();
     await this.topics.finishDeletions();
     let consumed = { arrivals: -1, atMs: 0 };
     await this.until(async () => {
@@ -162,8 +170,9 @@ export class BrokerWorld {
     });
   }
 
+  /** Without a cluster that is lost. */
   private get all(): BrokerCluster[] {
-    return Object.values(this.clusters);
+    return Object.values(this.clusters).filter((cluster) => cluster !== this.lost?.cluster);
   }
 
   private get allLinks(): SimulatedLink[] {
@@ -181,6 +190,7 @@ export class BrokerWorld {
 
   private async take(step: Step): Promise<void> {
     const cluster = this.clusters[step.cluster];
+    if (cluster === this.lost?.cluster && step.type !== 'rebuild') return;
     const { faults } = cluster;
     const [link, wayBack] = [this.links[step.cluster][step.peer], this.links[step.peer][step.cluster]];
     switch (step.type) {
@@ -199,9 +209,19 @@ export class BrokerWorld {
         return cluster.reshape(shapeOfForm(step.form));
       case 'consume':
         return this.consume(cluster);
+      case 'readTopic':
+        return this.movingConsumer.read(cluster, step.maxBatches);
+      case 'lose':
+        return this.lose(cluster);
+      case 'sendCopies':
+        return this.lost?.completeSurvivors();
+      case 'rebuild':
+        return this.rebuild();
       case 'prune':
+        this.judge.mayHaveDeleted = true;
         return cluster.prune();
       case 'expire':
+        this.judge.mayHaveDeleted = true;
         this.judge.allowLossReports(step.cluster);
         return cluster.expire();
       case 'pauseReplica':
@@ -314,14 +334,7 @@ export class BrokerWorld {
     const putBack = this.backups.get(cluster);
     if (putBack === undefined) return;
     this.backups.delete(cluster);
-    const links = othersOf(cluster.name).flatMap((other) => [
-      this.links[cluster.name][other],
-      this.links[other][cluster.name],
-    ]);
-    for (const link of links) {
-      link.isCut = true;
-      link.disconnect();
-    }
+    const links = this.isolate(cluster);
     await (stops ? cluster.close() : cluster.finishCalls());
     await this.pass('short');
     await atMost(CLOCK_STEP_MS);
@@ -330,6 +343,37 @@ export class BrokerWorld {
     if (stops) await cluster.open();
     await this.pass('short');
     for (const link of links) link.isCut = false;
+  }
+
+  /** Cuts the links of a cluster, with all that is on its way, and returns those links. */
+  private isolate({ name }: BrokerCluster): SimulatedLink[] {
+    const links = othersOf(name).flatMap((other) => [this.links[name][other], this.links[other][name]]);
+    for (const link of links) {
+      link.isCut = true;
+      link.disconnect();
+    }
+    return links;
+  }
+
+  private async lose(cluster: BrokerCluster): Promise<void> {
+    this.isolate(cluster);
+    this.lost = await LostCluster.lose(cluster, {
+      judge: this.judge,
+      survivors: this.all.filter((other) => other !== cluster),
+      replaceStore: this.replaceStore,
+      createTopics: (rebuilt) => this.topics.createOn(rebuilt),
+      consume: (one) => this.consume(one),
+      endFaults: () => this.endFaults(),
+      until: (look) => this.until(async () => ({ obstacle: look() })),
+    });
+  }
+
+  private async rebuild(): Promise<void> {
+    if (this.lost === undefined) return;
+    // The positions of the new store must be after those of the lost one.
+    await atMost(CLOCK_STEP_MS);
+    await this.lost.rebuild();
+    this.lost = undefined;
   }
 
   /** Waits until `look` finds no obstacle. If the obstacle stays, and nothing moves, it is the broken invariant. */

@@ -4,7 +4,8 @@ import { type MemoryBatch, MemoryBroker, replicateCluster } from '../../../src/r
 import { type BrokerSetup, type ClusterRequests, openClusterBroker, testBroker } from '../../../src/testing/index.js';
 
 function setup(cluster: string): BrokerSetup<ClusterRequests<MemoryBatch>> {
-  const broker = new MemoryBroker({ now: Date.now });
+  let shiftMs = 0;
+  const broker = new MemoryBroker({ now: () => Date.now() + shiftMs });
   const { store } = broker;
   /** The number of consumed batches of each segment of each topic. */
   const cursors = new Map<string, number>();
@@ -38,12 +39,16 @@ function setup(cluster: string): BrokerSetup<ClusterRequests<MemoryBatch>> {
       return openClusterBroker({
         replication,
         store,
+        reader: { cluster, format: MemoryBroker.format, messagesOf: (batch) => batch },
         createTopic: (topic) => broker.createTopic(topic),
         produce: (topic, messages) => broker.produce(topic, messages),
         consume,
         prune: (topic) =>
           replication.pruneSegments(topic, async ({ segmentId }) => (await unconsumed(topic, segmentId)).length === 0),
       });
+    },
+    shiftClock(ms) {
+      shiftMs = ms;
     },
   };
 }

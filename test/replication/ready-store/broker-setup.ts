@@ -115,6 +115,7 @@ async function openBroker(
     replication,
     store,
     secondStore: second.store,
+    reader: { cluster, format: store.format, messagesOf },
     createTopic: (topic) => createTopic(store, topic),
     deleteTopic: (topic) => deleteTopic(store, topic),
     produce: (topic, messages) => store.append(topic, [encode(messages)]),
