@@ -1,4 +1,4 @@
-import { DedupWindow, parseSourcePosition, producerKey } from 'isthmus/dedup-keys';
+import { DedupWindow, Frontier, parseSourcePosition, producerKey } from 'isthmus/dedup-keys';
 
 // The producer key names the source: segment 5 of the cluster east.
 const producer = producerKey('east', { segmentId: 5, createdAtMs: 1_000 });
@@ -28,3 +28,9 @@ console.log(`first attempt: ${store('7:1', 'rollback')}`);
 console.log(`second attempt: ${store('7:1', 'commit')}`);
 console.log(`third attempt: ${store('7:1', 'commit')}`);
 console.log(JSON.stringify(database));
+
+// A frontier has the last position of each origin for each range of keys. This one has the lower half of the keys up to 7:1.
+const place = { origin: 'east', range: { start: 0, end: 0xffff }, position: parseSourcePosition('7:1') };
+const frontier = Frontier.of([{ ...place, range: { start: 0, end: 0x7fff } }]);
+const batch = [0x1000, 0x9000].map((segmentHash) => ({ segmentHash, bucketHash: 0 }));
+console.log(`beyond ${frontier}: ${JSON.stringify(frontier.unseen(place, batch))}`);

@@ -40,8 +40,13 @@ export const MODULES: Readonly<Record<string, Module>> = {
     laws: (build, test) => testReBatcher(build.reBatcher, test),
   },
   'dedup-keys': {
-    files: /^(dedup-keys\/|entry\/order|ring\/range)/,
+    files: /^(dedup-keys\/(?!frontier|step)|entry\/order|ring\/range)/,
     operations: ['producerKey', 'comparePositions', 'offer', 'inherit'],
+    laws: (build, test) => testDedupKeys(build.dedupKeys, test),
+  },
+  frontiers: {
+    files: /^dedup-keys\/(frontier|step)/,
+    operations: ['formatFrontier', 'parseFrontier', 'joinFrontiers', 'filterBatch', 'compactFrontier'],
     laws: (build, test) => testDedupKeys(build.dedupKeys, test),
   },
   'merge-rule': {

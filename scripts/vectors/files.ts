@@ -2,6 +2,7 @@ import { CLASSIC_TOPICS } from './classic-cases.js';
 import { DEDUP_KEYS } from './dedup-cases.js';
 import { FIT_CHECKS, HASHES } from './fit-cases.js';
 import { FORWARDING } from './forwarding-cases.js';
+import { FRONTIERS } from './frontier-cases.js';
 import type { Inputs } from './operations.js';
 import { OPTIONS } from './option-cases.js';
 import { RE_BATCHER } from './part-cases.js';
@@ -17,6 +18,7 @@ export const FILES: Readonly<Record<string, Inputs>> = {
   'fit-checks.json': FIT_CHECKS,
   're-batcher.json': RE_BATCHER,
   'dedup-keys.json': DEDUP_KEYS,
+  'frontiers.json': FRONTIERS,
   'merge-rule.json': MERGE_RULE,
   'forwarding.json': FORWARDING,
   'options.json': OPTIONS,

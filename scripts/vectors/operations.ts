@@ -36,6 +36,7 @@ import { readBatch } from '../../src/modules/entry/index.js';
 import { IsthmusError } from '../../src/modules/errors.js';
 import { bucketHash, hashKey, PARTITION_HASHES, partitionHashOf, segmentHash } from '../../src/modules/ring/index.js';
 import { FORWARDING_OPERATIONS } from './forwarding-operations.js';
+import { FRONTIER_OPERATIONS } from './frontier-operations.js';
 
 export interface RemoteJson extends Pick<RemoteLayout, 'cluster' | 'partitioner'> {
   readonly active: readonly (Cell & { readonly segmentId: number; readonly legacyTopicName?: string })[];
@@ -168,6 +169,7 @@ export const OPERATIONS = {
   siblingBoundaries: ({ shape, base }: { readonly shape: Shape; readonly base: readonly number[] }) =>
     siblingBoundaries(shape, base),
   nextShape: (input: NextShapeInput) => nextShape(input),
+  ...FRONTIER_OPERATIONS,
   ...FORWARDING_OPERATIONS,
 };
 

@@ -9,6 +9,7 @@ import { testDedupKeys, testFitChecks, testJoinLattice, testMergeRule, testReBat
 import { describe, expect, it } from 'vitest';
 import { cases } from '../support/cases.js';
 import { WRONG_FOR_ANY_FORMAT } from './wrong-for-any-format.js';
+import { WRONG_FRONTIERS, withFrontier } from './wrong-frontiers.js';
 import { type Suite, WRONG } from './wrong-modules.js';
 
 async function withSettings(settings: Parameters<typeof fc.configureGlobal>[0], work: () => Promise<void>) {
@@ -35,7 +36,7 @@ function lawsOf(suite: Suite) {
   return laws;
 }
 
-const brokenLaws = [...WRONG, ...WRONG_FOR_ANY_FORMAT].map(([fault, words, suite]) => {
+const brokenLaws = [...WRONG, ...WRONG_FOR_ANY_FORMAT, ...WRONG_FRONTIERS].map(([fault, words, suite]) => {
   const [title = `no law has "${words}"`, law] = [...lawsOf(suite)].find(([one]) => one.includes(words)) ?? [];
   return { fault, title, law };
 });
@@ -73,6 +74,14 @@ describe('a part of a module', () => {
     const laws = [...lawsOf(suite).values()];
     expect(laws).toHaveLength(count);
     for (const law of laws) await withSettings({ numRuns: cases(30) }, law);
+  });
+
+  it('dedup keys without a frontier get none of its laws, and a frontier that answers with promises keeps them all', async () => {
+    const { producerKey, DedupWindow } = dedupKeys;
+    const without = lawsOf((test) => testDedupKeys({ producerKey, DedupWindow }, test));
+    const ofFrontier = [...lawsOf(withFrontier(() => ({})))].filter(([title]) => !without.has(title));
+    expect(ofFrontier).toHaveLength(8);
+    for (const [, law] of ofFrontier) await withSettings({ numRuns: cases(30) }, law);
   });
 
   it('an object without any function to test is refused, because no law would run', () => {

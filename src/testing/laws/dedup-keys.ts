@@ -16,6 +16,7 @@ import {
   store,
   type TestedWindow,
 } from './dedup-model.js';
+import { frontierLaws } from './frontiers.js';
 import { lawsOf } from './law.js';
 
 const LOWER: HashRange = { start: 0, end: 0x7fff };
@@ -23,7 +24,8 @@ const UPPER: HashRange = { start: 0x8000, end: RING_END };
 
 /**
  * Registers the laws of the dedup keys as property tests: a segment stores each entry and each part once and in order, whatever is
- * repeated or lost, and a segment that replaces others never refuses an entry that they have not stored.
+ * repeated or lost, and a segment that replaces others never refuses an entry that they have not stored. A `Frontier`, if you give
+ * one, must say exactly which messages it has, through joins, its text and `compact`.
  *
  * @example
  * ```ts
@@ -277,4 +279,6 @@ export function testDedupKeys<Window extends TestedWindow>(keys: DedupKeys<Windo
     const floors = await (await DedupWindow.inherit(parents)).floors?.('a');
     checkEqual(floors?.length ?? 0, 0, 'a floor covers the keys of another partition');
   });
+
+  if (keys.Frontier !== undefined) frontierLaws(keys.Frontier, law);
 }

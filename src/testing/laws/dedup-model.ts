@@ -5,6 +5,7 @@ import { formatSourcePosition, type SourcePosition } from '../../modules/entry/i
 import { contains, type HashRange, RING_END } from '../../modules/ring/index.js';
 import { arbSourcePosition } from '../positions.js';
 import { checkEqual } from '../suite/index.js';
+import type { TestedFrontiers } from './tested-frontier.js';
 
 /** The methods of `DedupWindow` that the laws call. Each may answer with a promise, and so may `commit`. */
 export interface TestedWindow {
@@ -25,6 +26,8 @@ export interface DedupKeys<Window extends TestedWindow = TestedWindow> {
     restore(snapshot: unknown): Window | Promise<Window>;
     inherit(parents: readonly { readonly window: Window; readonly range: HashRange }[]): Window | Promise<Window>;
   };
+  /** Without it, the laws of the frontier are left out. */
+  readonly Frontier?: TestedFrontiers | undefined;
 }
 
 /** `open` has the indexes of the entries that begin a chunked message which stays incomplete, in ascending order. */
