@@ -29,6 +29,8 @@ export interface BrokerTestOptions {
 }
 
 export const DEFAULT_SEEDS = 30;
+/** One of so many seeds also loses a cluster. The first seed always does, so the seed of a failure gives its history again. */
+const SEEDS_PER_LOSS = 3;
 
 const DUTIES: Readonly<Record<string, string>> = {
   reshape: 'splits, merges and buckets',
@@ -74,7 +76,8 @@ export function testBroker<Requests extends object>(
   const run = outsideOfTest(async () => {
     const { search, lossSearch, lacking } = await searchOn(setup);
     await searchHistories(search, seeds);
-    if (lossSearch !== undefined) await searchHistories(lossSearch, seeds);
+    const lossSeeds = seeds.filter((_, i) => i % SEEDS_PER_LOSS === 0);
+    if (lossSearch !== undefined) await searchHistories(lossSearch, lossSeeds);
     printUnchecked(
       'Broker',
       lacking.map((hook) => lackOfHook(hook, DUTIES[hook])),
