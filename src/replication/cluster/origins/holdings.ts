@@ -15,8 +15,6 @@ const SOURCE = /^\d+(@\d+)?(~[\w-]*)?$/;
 
 export interface Holdings {
   readonly frontier: Frontier;
-  /** Without the keys that a refill has passed although they had no message. */
-  readonly ofCopies: Frontier;
   readonly audience: Audience | undefined;
   /** Of each active segment. */
   readonly stocks: ReadonlyMap<number, Stock>;
@@ -24,20 +22,16 @@ export interface Holdings {
 
 export async function readHoldings(topic: TopicWrites<unknown>, layout: Layout, origin: string): Promise<Holdings> {
   const stocks = new Map<number, Stock>();
-  let ofCopies = Frontier.of();
-  let refilled = Frontier.of();
-  const placesOf = (all: Frontier) => all.places().filter((place) => place.origin === origin);
+  let frontier = Frontier.of();
   let audience: Audience | undefined;
   for (const segment of layout.active) {
     const stock = await readStock(topic, segment.segmentId);
     stocks.set(segment.segmentId, stock);
     audience = newerAudience(audience, stock.audiences.get(origin));
-    ofCopies = ofCopies.join(
-      Frontier.of([...(await placesInWindows(topic, segment, origin)), ...placesOf(stock.stored)]),
-    );
-    refilled = refilled.join(Frontier.of(placesOf(stock.refilled)));
+    const ofStock = [...stock.stored.places(), ...stock.refilled.places()].filter((place) => place.origin === origin);
+    frontier = frontier.join(Frontier.of([...(await placesInWindows(topic, segment, origin)), ...ofStock]));
   }
-  return { frontier: ofCopies.join(refilled), ofCopies, audience, stocks };
+  return { frontier, audience, stocks };
 }
 
 /** The windows also know the copies without a tag. */

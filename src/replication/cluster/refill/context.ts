@@ -38,8 +38,6 @@ export interface Had {
   readonly facts: TopicFacts;
   readonly layout: Layout;
   readonly frontier: Frontier;
-  /** A peer that has come as far as this lacks no message. */
-  readonly ofCopies: Frontier;
   readonly audience: Audience | undefined;
 }
 
@@ -49,8 +47,8 @@ export function readHad<Data>({ access }: RefillContext<Data>, name: string, ori
     const facts = await readFacts(topic);
     if (!facts.exists) return undefined;
     const layout = layoutOf(facts);
-    const { frontier, ofCopies, audience } = await readHoldings(topic, layout, origin);
-    return { topic: { name, generation: facts.generation }, origin, facts, layout, frontier, ofCopies, audience };
+    const { frontier, audience } = await readHoldings(topic, layout, origin);
+    return { topic: { name, generation: facts.generation }, origin, facts, layout, frontier, audience };
   });
 }
 

@@ -79,7 +79,7 @@ export class TopicRefill<Data> implements Visitor<Data> {
     const isAtEnd = await new Walk(this.#reads, had.layout, new Map()).run(this);
     await this.#send();
     // The last copies of some keys are deleted, or have no tag.
-    if (isAtEnd && this.#passGaps(lackedBy(this.#planned, had.ofCopies, origin))) await this.#send();
+    if (isAtEnd && this.#passGaps(lackedBy(this.#planned, had.frontier, origin))) await this.#send();
     return { isWithheld: false, gaps: this.#gaps };
   }
 
