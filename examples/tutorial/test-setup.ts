@@ -9,7 +9,7 @@ import {
 import { acknowledge, consume, countBatches, createTopic, deleteTopic, produce } from './clients.js';
 import { Cluster, openCluster } from './cluster.js';
 import { clusterStoreOf } from './cluster-store.js';
-import type { Batch } from './message.js';
+import { type Batch, decodeBatch, format } from './message.js';
 import { replicate } from './replicate.js';
 import { deleteOldBatches, pruneSegments } from './retention.js';
 import { memoryStore, type Store } from './store.js';
@@ -39,6 +39,7 @@ function open(cluster: Cluster, process: BrokerProcess<Requests>, second?: Clust
     replication,
     store: clusterStoreOf(cluster),
     secondStore: second && clusterStoreOf(second),
+    reader: { cluster: cluster.name, format, messagesOf: decodeBatch },
     createTopic: (topic) => createTopic(cluster, topic),
     deleteTopic: (topic) => deleteTopic(cluster, topic),
     produce: (topic, messages) => produce(cluster, topic, messages),

@@ -3,8 +3,8 @@
  * position at each origin, for each range of keys.
  */
 import { checkPosition, copyPosition, isAfter, later, type SourcePosition } from '../entry/index.js';
-import { checkList, checkObject, messageOf, refuseArgument } from '../errors.js';
-import { FULL_RANGE, type HashRange, parseRange } from '../ring/index.js';
+import { checkInteger, checkList, checkObject, messageOf, refuseArgument } from '../errors.js';
+import { FULL_RANGE, type HashRange, parseRange, RING_END } from '../ring/index.js';
 import { formatShortPosition, formatSteps, parseShortPosition, parseSteps } from './step-text.js';
 import { joinSteps, reaches, type Step, stepsIn } from './steps.js';
 
@@ -67,6 +67,7 @@ export class Frontier {
     let frontier = Frontier.of();
     for (const line of text === '' ? [] : text.split(';')) {
       const [origin = '', life = '', base = '', ...steps] = line.split(',');
+      if (base.includes('.')) refuseArgument('the ledger id of a line', base, 'one number');
       const { ledgerId } = parseShortPosition(`${base}.0`);
       const parsed = parseSteps(steps, FULL_RANGE, ledgerId);
       if (parsed.length === 0) refuseArgument('a line of the frontier', line, 'origin,life,ledger and its steps');
@@ -109,8 +110,10 @@ export class Frontier {
     const checked = checkedPlace(place);
     checkList('messages', messages);
     const steps = this.#stepsFor(checked);
-    return messages.filter(({ segmentHash = checked.range.start, bucketHash }) => {
-      const position = { ...checked.position, part: bucketHash };
+    return messages.filter((message) => {
+      checkObject('a message', message);
+      const segmentHash = checkInteger('segmentHash', message.segmentHash ?? checked.range.start, 0, RING_END);
+      const position = { ...checked.position, part: checkInteger('bucketHash', message.bucketHash, 0, RING_END) };
       return !reaches(steps, { range: { start: segmentHash, end: segmentHash }, position });
     });
   }

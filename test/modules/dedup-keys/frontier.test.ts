@@ -74,3 +74,12 @@ describe('a frontier', () => {
     expect(readFileSync(new URL('../../vectors/frontiers.md', import.meta.url), 'utf8')).toContain(`\`${text}\``);
   });
 });
+
+it('a frontier refuses a message without valid hashes, and a line whose ledger id is no number', () => {
+  const place = { origin: 'east', range: { start: 0, end: 0xffff }, position: { ledgerId: 7n, entryId: 3n } };
+  const unseen = (message: unknown) => () => Frontier.of([place]).unseen(place, [message as never]);
+  expect(unseen(null)).toThrow('a message is null');
+  expect(unseen({})).toThrow('bucketHash is undefined');
+  expect(unseen({ segmentHash: -1, bucketHash: 0 })).toThrow('segmentHash is -1');
+  expect(() => Frontier.parse('e,,7.5,:0.3')).toThrow('the ledger id of a line is "7.5"');
+});

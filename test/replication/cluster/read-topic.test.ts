@@ -400,6 +400,23 @@ describe('a token', () => {
     expect(await readOn(west, { token })).toMatchObject({ batches: [], token, isAtEnd: true });
   });
 
+  it('costs an idle topic without splits three calls of the store, and still notices the first split', async () => {
+    const stage = await started();
+    const { east } = stage;
+    const consumer = new Consumer();
+    write(east, 0, 8);
+    await consumer.readAll(east);
+    east.store.calls.clear();
+    await consumer.readPage(east);
+    expect(Object.fromEntries(east.store.calls)).toEqual({ read: 1, get: 1, facts: 1 });
+
+    await split(stage, east);
+    write(east, 8, 16);
+
+    expect((await consumer.readPage(east)).isAtEnd).toBe(true);
+    expect(byKey(consumer.messages)).toEqual(written(['east', 0, 16]));
+  });
+
   it('needs a store with keepsTags', async () => {
     await expect(readOn(newRegions({ keepsTags: false }).east)).rejects.toThrow(
       'store.keepsTags is false: must be true',

@@ -250,6 +250,19 @@ describe('a cluster that is rebuilt or restored', () => {
     expect(byKey(messagesOn(north))).toEqual(written(['east', 0, 16]));
   });
 
+  it('is told of no gap by a survivor that has got a batch without a message for one of its segments', async () => {
+    const stage = await started({ segments: [1, 2, 1], isFixed: true });
+    const { east, west, north } = stage;
+    east.to('west').isDown = true;
+    write(east, 0, 1);
+    await stage.pass(2_000);
+    stop(east);
+    await send(stage, north, 'west');
+    rebuildEast(stage);
+
+    expect(await send(stage, west, 'east')).toMatchObject({ copies: 1, ...COMPLETE });
+  });
+
   it('gets only the messages after its backup, and is advised to make that call', async () => {
     const stage = await started();
     const { east, west } = stage;

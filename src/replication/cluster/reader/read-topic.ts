@@ -11,6 +11,7 @@ import { checkSpelling, isData, type KnownFields, REQUIRED } from '../spelling.j
 import type { ClusterStore, TopicFacts } from '../store.js';
 import { PAGE, PageBuilder, type PageRules } from './page.js';
 import { withReturnedCopies } from './returned.js';
+import { hasSoleSegment, onSoleSegment } from './sole-segment.js';
 import { type ReaderOptions, sourceOf } from './source.js';
 import { checkOwner, finishedIn, finishedOf, type Source, tokenHere } from './start.js';
 import { firstToken, formatToken, parseToken, type Token } from './token.js';
@@ -98,6 +99,8 @@ export async function readTopic<Data, Message extends MessageHashes>(
     skipsUntagged: skipUntagged,
   };
   const token = text === undefined || text === null ? firstToken(topic, cluster) : parseToken('options.token', text);
+  const guessed = await onSoleSegment(source, token, (watched, layout) => readPage(watched, rules, token, layout));
+  if (guessed !== undefined) return guessed;
   for (let facts = await readFacts(source.reads); ;) {
     checkOwner(source, token, facts);
     if (!facts.exists) {
@@ -112,8 +115,8 @@ export async function readTopic<Data, Message extends MessageHashes>(
     }
     const layout = layoutOf(facts);
     const page = await readPage(source, rules, await tokenHere(source, token, facts), layout);
-    // A pruning or a failover between the reads can have replaced segments. An idle poll saves that call, because it passes nothing.
-    const later = layout.epoch === 0 && page.token === text ? facts : await readFacts(source.reads);
+    // A pruning or a failover between the reads can have replaced segments.
+    const later = await readFacts(source.reads);
     if (hasSameSegments(facts, later)) return page;
     facts = later;
   }
@@ -161,7 +164,7 @@ export function tokenAfter(start: Token, layout: Layout, { cursors, ended }: Seg
   const finished = finishedOf(layout, ended);
   const needless = new Set(finishedIn(layout, finished));
   const needed = [...cursors].filter(([segmentId]) => layout.segments.has(segmentId) && !needless.has(segmentId));
-  return { ...start, cursors: new Map(needed), finished };
+  return { ...start, cursors: new Map(needed), finished, hasSoleSegment: hasSoleSegment(layout) };
 }
 
 /** Returns true at the end of the topic. Deleted batches that no later tag names show only in the records, so it reads those too. */

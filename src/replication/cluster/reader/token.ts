@@ -24,6 +24,7 @@ export interface Token {
   readonly life: string;
   readonly cursors: ReadonlyMap<number, SourcePosition>;
   readonly finished: Finished | undefined;
+  readonly hasSoleSegment: boolean;
   /** False as long as the cursors alone say what the consumer has had. */
   readonly hasMoved: boolean;
   /** The consumer has had batches that the frontier does not show. */
@@ -39,6 +40,7 @@ export function firstToken(topic: string, cluster: string): Token {
     life: '',
     cursors: new Map(),
     finished: undefined,
+    hasSoleSegment: false,
     hasMoved: false,
     hasUntagged: false,
   };
@@ -52,7 +54,7 @@ export function formatToken(token: Token): string {
     generation,
     cluster,
     life,
-    `${hasMoved ? 'm' : ''}${hasUntagged ? 'u' : ''}`,
+    `${token.hasSoleSegment ? 's' : ''}${hasMoved ? 'm' : ''}${hasUntagged ? 'u' : ''}`,
     finished === undefined ? '' : `${finished.epoch},${finished.atMs}`,
     formatCursors(token.cursors),
     token.frontier.compact().toString(),
@@ -91,6 +93,7 @@ export function parseToken(name: string, text: string): Token {
     life,
     cursors: parseCursors(cursors),
     finished: finished === '' ? undefined : { epoch, atMs },
+    hasSoleSegment: flags.includes('s'),
     hasMoved: flags.includes('m'),
     hasUntagged: flags.includes('u'),
   };
