@@ -29,7 +29,12 @@ export class ClusterJudge {
     for (const later of world.messages.slice(message.number + 1)) {
       if (later.key !== message.key || later.origin !== message.origin || !site.had.has(later)) continue;
       if (this.#mayFollow(site, message, later)) message.hasComeLate = true;
-      else world.complainOf(site, message, `a cluster reorders: ${site.name} stores ${nameOf(message)} after ${later.number}`);
+      else
+        world.complainOf(
+          site,
+          message,
+          `a cluster reorders: ${site.name} stores ${nameOf(message)} after ${later.number}`,
+        );
     }
   }
 
@@ -43,7 +48,11 @@ export class ClusterJudge {
 
   judgeEqual(origin: string, hosts?: Host[]): void {
     for (const { host, message } of this.lacksOf(origin, hosts)) {
-      this.world.complainOf(host.site, message, `a cluster misses: ${host.name} lacks ${nameOf(message)} after the procedure`);
+      this.world.complainOf(
+        host.site,
+        message,
+        `a cluster misses: ${host.name} lacks ${nameOf(message)} after the procedure`,
+      );
     }
   }
 

@@ -91,6 +91,10 @@ export class ConsumerJudge {
     world.count('consumed messages');
     const passed = message.earlier.find((one) => !had.has(one) && !excused.has(one) && !wasLostBefore(one, message));
     if (passed === undefined) return;
-    world.complainOf(site, passed, `a consumer passes in silence: ${name} gets ${nameOf(message)} without ${nameOf(passed)}`);
+    world.complainOf(
+      site,
+      passed,
+      `a consumer passes in silence: ${name} gets ${nameOf(message)} without ${nameOf(passed)}`,
+    );
   }
 }

@@ -58,7 +58,11 @@ function trim(world: World, host: Host, segmentId: number, upTo: SourcePosition 
   world.count('deleted batches', deleted.length);
 }
 
-function noteDeletion({ messages }: World, { site, links, replication }: Host, batches: readonly MemoryBatch<string>[]): void {
+function noteDeletion(
+  { messages }: World,
+  { site, links, replication }: Host,
+  batches: readonly MemoryBatch<string>[],
+): void {
   const all = batches.map(({ data }) => data);
   for (const message of messagesIn(messages, all)) site.everDeleted.add(message);
   // A peer is not owed the batches that are deleted before its join has ended.
