@@ -88,6 +88,24 @@ describe('readTopic', () => {
 });
 
 describe('tokenAt', () => {
+  it('takes the returned copies that a rebuilt cluster has deleted for handled', async () => {
+    const stage = await started();
+    const { east, west } = stage;
+    write(east, 0, 16);
+    await stage.pass(1_000);
+    east.store.restore({ topics: new Map(), state: undefined });
+    east.start();
+    await stage.settle(west.replication.sendCopiesOf('east', { peer: 'east' }));
+    east.store.trim(TOPIC);
+    const positions = new Map([[0, east.produce(TOPIC, 'k1=east.17').position]]);
+    const consumer = new Consumer();
+
+    consumer.token = await tokenAt(east.store, TOPIC, { cluster: 'east', format: FORMAT, positions });
+    await consumer.readAll(west);
+
+    expect(consumer.messages).toEqual([]);
+  });
+
   it('takes the own batches of a pruned segment for handled, also if each later segment has a position', async () => {
     const stage = await started();
     const { east, west, north } = stage;

@@ -10,6 +10,7 @@ import { layoutOf, readFacts } from '../records.js';
 import type { ClusterStore } from '../store.js';
 import { PAGE, PageBuilder, type PageRules } from './page.js';
 import { END, readToEnd, tokenAfter, walkFrom } from './read-topic.js';
+import { withReturnedCopies } from './returned.js';
 import { type ReaderOptions, sourceOf } from './source.js';
 import { type Source, tokenHere } from './start.js';
 import { firstToken, formatToken, type Token } from './token.js';
@@ -78,7 +79,7 @@ async function passHandled<Data>(
   const builder = new PageBuilder(rules, blank);
   const walk = walkFrom(source, blank, layout);
   const unreached = new Set(ends.keys());
-  await walk.run({
+  const visitor: Visitor<Data> = {
     room: () => PAGE,
     take(segment, { batches, deletedUpTo }) {
       const end = ends.get(segment.segmentId);
@@ -87,7 +88,8 @@ async function passHandled<Data>(
       const handled = batches.filter(({ position }) => !isAfter(position, end));
       return builder.take(segment, { batches: handled, deletedUpTo: deletedUpTo && earliest(deletedUpTo, end) });
     },
-  });
+  };
+  await walk.run(withReturnedCopies(source, builder, visitor));
   if (unreached.size > 0) {
     const found = `options.positions has begun the segments ${show([...unreached])} before the ends of their parents`;
     throw new IsthmusError('invalidArgument', `${found}: finish the parents first`);

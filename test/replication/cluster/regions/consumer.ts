@@ -1,7 +1,13 @@
 /** A consumer, with its old tokens and its followers. It makes one call at a time, while the course goes on. */
 import type { SourcePosition } from '../../../../src/modules/dedup-keys/index.js';
 import { isAfter } from '../../../../src/modules/entry/index.js';
-import { joinTokens, readTopic, type TopicPage, tokenAt } from '../../../../src/replication/index.js';
+import {
+  type ClusterStore,
+  joinTokens,
+  readTopic,
+  type TopicPage,
+  tokenAt,
+} from '../../../../src/replication/index.js';
 import type { Host } from './host.js';
 import { FORMAT, type Message, messagesIn, TOPIC } from './messages.js';
 import type { World } from './world.js';
@@ -136,7 +142,7 @@ export class Consumer {
   }
 
   /** In one of three calls, events can fall between any two reads. */
-  #slowStoreOf({ site: { store } }: Host): Parameters<typeof readTopic<string, never>>[0] {
+  #slowStoreOf({ site: { store } }: Host): ClusterStore<string> {
     const { dice, time } = this.world;
     if (!dice.oneIn(3)) return store;
     const { facts, read, get } = store.topic(TOPIC);
@@ -144,7 +150,14 @@ export class Consumer {
       <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) =>
       (...args: Args) =>
         time.wait(dice.ms(100)).then(() => call(...args));
-    return { keepsTags: true, topic: () => ({ facts: slowly(facts), read: slowly(read), get: slowly(get) }) };
+    return {
+      keepsTags: true,
+      topic: () => ({ facts: slowly(facts), read: slowly(read), get: slowly(get) }),
+      listTopics: () => store.listTopics(),
+      transaction: (name, work) => store.transaction(name, work),
+      loadState: () => store.loadState(),
+      saveState: (text) => store.saveState(text),
+    };
   }
 
   #leaveLostCluster(): void {
