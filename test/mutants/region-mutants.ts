@@ -49,8 +49,8 @@ const ROWS: readonly Row[] = [
   [
     'a rebuilt cluster hides what it lacks',
     'reader/page.ts',
-    'return !this.hasUntagged && this',
-    'return false && this',
+    '!this.hasUntagged && this',
+    'false && this',
     'read-topic',
     'name the messages that a rebuilt cluster has not got again',
   ],
@@ -113,8 +113,8 @@ const ROWS: readonly Row[] = [
   [
     'a join at the latest message leaves no trace',
     'receiver/tag-copies.ts',
-    'if (job.skipsHistory === true) return before;',
-    '',
+    'job.skipsHistory === true',
+    'false',
     'send-copies',
     'keeps a cluster that has joined at the latest message from hiding the history',
   ],

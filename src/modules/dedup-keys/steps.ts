@@ -23,6 +23,13 @@ export function reaches(steps: readonly Step[], { range, position }: Step): bool
   return next > range.end;
 }
 
+/** The parts of a range that have no step. The steps lie within that range. */
+export function rangesWithout(steps: readonly Step[], keys: HashRange): HashRange[] {
+  const starts = [keys.start, ...steps.map(({ range }) => range.end + 1)];
+  const ranges = starts.map((start, i) => ({ start, end: (steps[i]?.range.start ?? keys.end + 1) - 1 }));
+  return ranges.filter(({ start, end }) => start <= end);
+}
+
 /** Each key gets the later of its two positions. Neighbours with equal positions become one step. */
 export function joinSteps(a: readonly Step[], b: readonly Step[]): readonly Step[] {
   return a.length < b.length ? a.reduce(raise, b) : b.reduce(raise, a);

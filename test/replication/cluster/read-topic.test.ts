@@ -176,6 +176,32 @@ describe('the gaps of a page', () => {
     expect([moving.gaps.map(({ origin }) => origin), staying.gaps]).toEqual([['east'], []]);
   });
 
+  it('name that history also for keys whose first copy comes after a merge with other keys', async () => {
+    const stage = newRegions();
+    const { east, west } = stage;
+    const [moving, staying] = [new Consumer(), new Consumer()];
+    east.create(TOPIC, splitSegment(layoutWith(1), 0, { nowMs: 1 }));
+    east.produce(TOPIC, 'anna=before', 1);
+    await moving.readAll(east);
+    east.produce(TOPIC, 'dan=missed', 2);
+    east.start({}, { west: east.peer('west', { startAt: 'latest' }) });
+    west.start({ receivesOnlyFrom: ['east'] }, {});
+    await stage.pass(2_000);
+    east.produce(TOPIC, 'anna=first', 1);
+    await stage.pass(2_000);
+    await moving.readAll(west);
+    moving.gaps.length = 0;
+    for (const { replication } of [east, west])
+      await stage.settle(replication.changeLayout(TOPIC, { type: 'merge', boundary: 0x8000 }));
+    await stage.pass(120_000);
+    east.produce(TOPIC, 'dan=first', 3);
+    await stage.pass(2_000);
+    for (const consumer of [moving, staying]) await consumer.readAll(west);
+
+    expect(west.store.factsOf(TOPIC)?.layout?.active).toHaveLength(1);
+    expect([moving.gaps, staying.gaps]).toMatchObject([[{ range: { start: 0x8000, end: 0xffff } }], []]);
+  });
+
   it('name the messages that a rebuilt cluster has not got again, because their origin has deleted them', async () => {
     const stage = await started();
     const { east, west } = stage;

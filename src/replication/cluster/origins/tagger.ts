@@ -5,6 +5,7 @@ import {
   joinSteps,
   type OriginPlace,
   reaches,
+  type Step,
 } from '../../../modules/dedup-keys/internal.js';
 import { isAfter, type SourcePosition } from '../../../modules/entry/index.js';
 import type { PositionSpan } from '../wire/index.js';
@@ -24,10 +25,10 @@ export class Tagger<Data> {
     this.tags.push(NO_TAG);
   }
 
-  /** `unknownUpTo` says that messages up to there can exist, of which this segment has no tagged copy. */
-  add(place: OriginPlace, data: Data, unknownUpTo?: SourcePosition): void {
+  /** `unknown` says up to where messages can exist, of which this segment has no tagged copy. */
+  add(place: OriginPlace, data: Data, unknown: readonly Step[] = []): void {
     this.batches.push(data);
-    this.tags.push(this.#tagOf(place, unknownUpTo));
+    this.tags.push(this.#tagOf(place, unknown));
     this.stored = this.stored.with(place);
   }
 
@@ -36,13 +37,13 @@ export class Tagger<Data> {
     place: OriginPlace,
     spans: readonly PositionSpan[],
     batches: readonly Data[],
-    unknownUpTo?: SourcePosition,
+    unknown: readonly Step[] = [],
   ): void {
     const head = headOf(place);
     const { tags } = this;
     let last: SourcePosition | undefined;
     for (const { first, count } of spans) {
-      if (last === undefined) tags.push(this.#tagOf(place, unknownUpTo));
+      if (last === undefined) tags.push(this.#tagOf(place, unknown));
       else tags.push(`${head}${formatShortPosition(first)},:${formatShortPosition(last, first.ledgerId)}`);
       last = first;
       if (count === 1) continue;
@@ -57,14 +58,11 @@ export class Tagger<Data> {
     this.stored = this.stored.with({ ...place, position: last ?? place.position });
   }
 
-  #tagOf(place: OriginPlace, unknownUpTo: SourcePosition | undefined): string {
+  #tagOf(place: OriginPlace, unknown: readonly Step[]): string {
     const { origin, range } = place;
     const after = this.stored.lastSteps(origin, range);
-    if (unknownUpTo !== undefined && isAfter(place.position, unknownUpTo)) {
-      const unknown = { range, position: unknownUpTo };
-      if (!reaches(after, unknown))
-        return formatTag({ ...place, after: joinSteps(after, [unknown]), follows: 'unknown' });
-    }
+    const hidden = unknown.filter((step) => isAfter(place.position, step.position) && !reaches(after, step));
+    if (hidden.length > 0) return formatTag({ ...place, after: joinSteps(after, hidden), follows: 'unknown' });
     const isSameLife = after.every((step) => this.stored.includes({ ...place, ...step }));
     return formatTag({ ...place, after, follows: isSameLife ? 'sameLife' : 'otherLife' });
   }

@@ -135,16 +135,17 @@ export class PageBuilder<Data> implements Visitor<Data> {
     }
     const unseen = isNew ? data : unseenOf(this.frontier, tag, data, this.rules.format);
     if (unseen !== undefined && this.#isFull) return 'stop';
-    if (this.#isOwedEarlier(tag) && !this.pass(placesBefore(tag))) return 'stop';
+    if (!this.pass(this.#owedBefore(tag))) return 'stop';
     if (unseen !== undefined) this.#add(unseen);
     this.frontier = this.frontier.with(tag);
     return isNew ? 'new' : 'mixed';
   }
 
   /** A consumer that has stayed has had the copies without a tag, and is owed nothing from before the first copy of this cluster. */
-  #isOwedEarlier({ origin, range, follows }: Tag): boolean {
-    if (follows !== 'unknown' || this.token.hasMoved) return true;
-    return !this.hasUntagged && this.frontier.lastSteps(origin, range).length > 0;
+  #owedBefore(tag: Tag): OriginPlace[] {
+    const places = placesBefore(tag);
+    if (tag.follows !== 'unknown' || this.token.hasMoved) return places;
+    return places.filter(({ origin, range }) => !this.hasUntagged && this.frontier.lastSteps(origin, range).length > 0);
   }
 
   #newStreak(

@@ -1,5 +1,11 @@
 /** Tags the copies that come from their origin, and leaves out the messages that a refill has brought already. It is pure. */
-import { DedupWindow, Frontier, type OriginPlace } from '../../../modules/dedup-keys/index.js';
+import {
+  DedupWindow,
+  Frontier,
+  type OriginPlace,
+  rangesWithout,
+  type Step,
+} from '../../../modules/dedup-keys/internal.js';
 import {
   earliest,
   isAfter,
@@ -88,10 +94,10 @@ function tagRun<Data>(
 
   const spans = spansOf(run);
   const first = placeAt(parseSourcePosition(run.first ?? run.offer.position));
-  const unknownUpTo = unknownBefore(job, target, tagger, first);
+  const unknown = unknownBefore(job, target, tagger, first);
   const isBeyondAll = tagger.stored.lastSteps(origin, range).every(({ position }) => isAfter(first.position, position));
   if (isBeyondAll && stock.refilled.precedes(first)) {
-    tagger.addRun(first, spans, batches, unknownUpTo);
+    tagger.addRun(first, spans, batches, unknown);
     return [];
   }
 
@@ -109,7 +115,7 @@ function tagRun<Data>(
     const isHidden =
       hasFloors || !stock.refilled.precedes(place) ? tagger.stored.includes(place) : isOvertaken(tagger, place);
     if (isHidden) tagger.addUntagged(data);
-    else tagger.add(place, data, unknownUpTo);
+    else tagger.add(place, data, unknown);
   }
   return leftOut;
 }
@@ -119,18 +125,21 @@ function isOvertaken({ stored }: Tagger<unknown>, place: OriginPlace): boolean {
   return stored.lastSteps(place.origin, place.range).some(({ range }) => stored.includes({ ...place, range }));
 }
 
-/** Messages up to this position can exist, although the segment has no tagged copy of them. */
+/** Messages up to these positions can exist, although the segment has no tagged copy of them. */
 function unknownBefore(
   job: StoreJob,
   { window, stock }: Target,
   { stored }: Tagger<unknown>,
   first: OriginPlace,
-): SourcePosition | undefined {
+): Step[] {
+  const { origin, range } = first;
   const watermark = window && DedupWindow.restore(window).watermark(job.request.producer);
-  if (watermark !== undefined)
-    return stock.refilled.includes({ ...first, position: watermark }) ? undefined : watermark;
-  if (stored.lastSteps(first.origin, first.range).length > 0) return undefined;
+  if (watermark !== undefined) {
+    return stock.refilled.includes({ ...first, position: watermark }) ? [] : [{ range, position: watermark }];
+  }
+  const deletedUpTo = job.deletedUpTo === undefined ? undefined : parseSourcePosition(job.deletedUpTo);
   const before = positionBefore(first.position);
-  if (job.skipsHistory === true) return before;
-  return job.deletedUpTo === undefined ? undefined : earliest(parseSourcePosition(job.deletedUpTo), before);
+  const position = job.skipsHistory === true ? before : earliest(deletedUpTo, before);
+  if (position === undefined) return [];
+  return rangesWithout(stored.lastSteps(origin, range), range).map((keys) => ({ range: keys, position }));
 }

@@ -141,7 +141,8 @@ class PeerRefill<Data> {
     this.#topicsWithGaps++;
     if (rules.acceptsGaps) this.#note(`In the topic ${show(topic)}, the peer has given up ${describeGap(gap)}.`);
     else {
-      const remedy = 'Make this call on each other cluster, and then here again. If the gap remains, pass acceptGaps, first on the cluster that names the lowest position.';
+      const remedy =
+        'Make this call on each other cluster, and then here again. If the gap remains, pass acceptGaps, first on the cluster that names the lowest position.';
       this.#fail(
         `In the topic ${show(topic)}, the peer lacks ${describeGap(gap)}, which this cluster cannot send. ${remedy}`,
       );
