@@ -155,6 +155,11 @@ export class Frontier {
     return lives.map((steps) => stepsIn(steps, keys)).reduce(joinSteps, []);
   }
 
+  /** The last positions that count for the origin, the life and the keys of a place. @internal */
+  stepsAt(place: OriginPlace): readonly Step[] {
+    return this.#stepsFor(checkedPlace(place));
+  }
+
   /** True if the frontier has come as far as this place, in any life. @internal */
   hasPassed(place: OriginPlace): boolean {
     return reaches(this.lastSteps(place.origin, place.range), place);

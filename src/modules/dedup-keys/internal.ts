@@ -6,5 +6,5 @@ export type { Acceptance, Offer, OfferAnswer } from './offer.js';
 export * from './producer-key.js';
 export { isStamp, type Stamp } from './stamp.js';
 export * from './step-text.js';
-export { joinSteps, rangesWithout, reaches, type Step } from './steps.js';
+export { joinSteps, rangesWithout, reaches, type Step, stepsIn } from './steps.js';
 export * from './window.js';

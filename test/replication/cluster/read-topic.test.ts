@@ -194,7 +194,7 @@ describe('the gaps of a page', () => {
     for (const { replication } of [east, west])
       await stage.settle(replication.changeLayout(TOPIC, { type: 'merge', boundary: 0x8000 }));
     await stage.pass(120_000);
-    east.produce(TOPIC, 'dan=first', 3);
+    east.produce(TOPIC, 'dan=first', east.store.factsOf(TOPIC)?.layout?.active.at(-1)?.segmentId);
     await stage.pass(2_000);
     for (const consumer of [moving, staying]) await consumer.readAll(west);
 

@@ -291,9 +291,14 @@ describe('a cluster that is rebuilt or restored', () => {
     await stage.pass(20_000);
     write(east, 100, 116);
 
-    await send(stage, west, 'east');
+    const result = await send(stage, west, 'east');
 
+    expect(result).toMatchObject({
+      isComplete: false,
+      problems: [expect.stringContaining('cannot return, because it has newer ones')],
+    });
     expect(byKey(messagesOn(east))).toEqual(written(['east', 100, 116]));
+    expect(await send(stage, west, 'east', { acceptGaps: true })).toMatchObject({ isComplete: true, copies: 0 });
   });
 
   it('gets the writes of a life that had begun behind the life before it', async () => {
@@ -330,6 +335,101 @@ describe('a cluster that is rebuilt or restored', () => {
   });
 });
 
+describe('the messages that a cluster has got back', () => {
+  /** East has lost the messages from `kept` to 40 with its store, and has got them back. */
+  async function returned(kept: number, layouts = {}) {
+    const stage = await started(layouts);
+    const { east, west } = stage;
+    write(east, 0, kept);
+    await stage.pass(2_000);
+    const backup = east.store.snapshot();
+    write(east, kept, 40);
+    await stage.pass(2_000);
+    east.store.restore(backup);
+    east.start();
+    expect(await send(stage, west, 'east')).toMatchObject(COMPLETE);
+    return stage;
+  }
+
+  async function rebuildWest(stage: Stage): Promise<void> {
+    const { west } = stage;
+    stop(west);
+    await stage.pass(60_000);
+    west.store.restore({ topics: new Map(), state: undefined });
+    west.isDown = false;
+    west.start();
+    await stage.pass(90_000);
+  }
+
+  it.each([
+    { kept: 0, upTo: 60 },
+    { kept: 20, upTo: 60 },
+    { kept: 0, upTo: 40 },
+    { kept: 20, upTo: 40 },
+    { kept: 20, upTo: 60, layouts: { segments: [3, 1, 2], isFixed: true } },
+  ])('reach a peer that is rebuilt later, in their order (%j)', async ({ kept, upTo, layouts }) => {
+    const stage = await returned(kept, layouts);
+    write(stage.east, 40, upTo);
+    await rebuildWest(stage);
+
+    expect(byKey(messagesOn(stage.west))).toEqual(written(['east', 0, upTo]));
+  });
+
+  it('are a gap for the consumers of that peer, and draw a report, if they are deleted', async () => {
+    const stage = await returned(0, { segments: [1, 1, 1] });
+    const { east, west } = stage;
+    const consumer = new Consumer();
+    await consumer.readPage(east, { maxBatches: 1 });
+    east.store.trim(TOPIC);
+    write(east, 40, 60);
+    await rebuildWest(stage);
+    await consumer.readAll(west);
+
+    expect([byKey(consumer.messages), consumer.gaps.length]).toEqual([written(['east', 0, 4], ['east', 40, 60]), 1]);
+    expect(east.reports.map(String)).toContainEqual(expect.stringContaining('had got back, and has deleted'));
+  });
+});
+
+describe('a peer that the origin did not have', () => {
+  it('gets its messages only with toNewPeer, and the call is not complete before', async () => {
+    const stage = newRegions();
+    const { east, west, north } = stage;
+    east.create(TOPIC);
+    east.start({}, { west: east.peer('west') });
+    west.start();
+    write(east, 0, 16);
+    await stage.pass(2_000);
+
+    expect(await send(stage, west, 'north')).toMatchObject({
+      isComplete: false,
+      copies: 0,
+      withheldTopics: 1,
+      problems: [expect.stringContaining('pass toNewPeer')],
+    });
+    expect(await send(stage, west, 'north', { toNewPeer: true })).toMatchObject(COMPLETE);
+    expect(byKey(messagesOn(north))).toEqual(written(['east', 0, 16]));
+  });
+});
+
+describe('a removed cluster', () => {
+  it('costs no further comparison after an outage of a survivor, or over time', async () => {
+    const stage = await loseEast(await started());
+    const { west, north } = stage;
+    await send(stage, west, 'north');
+    await removeEast(stage);
+    await stage.pass(10_000);
+    const headers: string[] = [];
+    west.to('north').before = ({ header }) => headers.push(header);
+    north.isDown = true;
+    await stage.pass(60_000);
+    north.isDown = false;
+    await stage.pass(11 * 60_000);
+
+    expect(headers.filter((header) => header.includes('"refill"'))).toEqual([]);
+    expect(west.replication.status().health).toBe('healthy');
+  });
+});
+
 describe('the rules for topics in sendCopiesOf', () => {
   it.each(['origin', 'sender'] as const)(
     'keep the messages from a peer that the rule of the %s excludes, and the survivors are healthy',
@@ -353,13 +453,42 @@ describe('the rules for topics in sendCopiesOf', () => {
       expect(await send(stage, west, 'north')).toMatchObject({
         isComplete: true,
         copies: 0,
-        withheldTopics: Number(owner === 'origin'),
+        withheldTopics: 1,
       });
       await stage.pass(10_000);
       expect(messagesOn(north)).toEqual([]);
       expect(west.replication.status().problems).toEqual([]);
     },
   );
+
+  it('keep the backlog from a peer that the origin has excluded after its last write, also with toNewPeer', async () => {
+    const stage = await started();
+    const { east, west, north } = stage;
+    east.to('north').isDown = true;
+    write(east, 0, 16);
+    await stage.pass(2_000);
+    await stage.settle(east.replication.addPeer('north', east.peer('north', { topics: () => false })));
+    await stage.pass(1_000);
+    stop(east);
+    await removeEast(stage);
+    await stage.pass(10_000);
+
+    expect(west.replication.status().problems).toEqual([]);
+    expect(await send(stage, west, 'north', { toNewPeer: true })).toMatchObject({
+      isComplete: true,
+      withheldTopics: 1,
+    });
+    expect(messagesOn(north)).toEqual([]);
+  });
+
+  it('make the call incomplete if they keep a topic from its own origin', async () => {
+    const stage = await loseEast(await started());
+    const { west } = stage;
+    rebuildEast(stage);
+    await stage.settle(west.replication.addPeer('east', west.peer('east', { topics: () => false })));
+
+    expect(await send(stage, west, 'east')).toMatchObject({ isComplete: false, withheldTopics: 1 });
+  });
 
   it.each([0, -60_000])('follow the newest list of the origin, whose clock has moved by %i ms', async (jumpMs) => {
     const stage = await started({ segments: [1, 1, 1] });
@@ -391,21 +520,24 @@ describe('sendCopiesOf', () => {
     expect(messagesOn(stage.north)).toHaveLength(60);
   });
 
-  it('names the reason of a store that rejects a batch', async () => {
+  it('names a batch that the peer rejects, and brings the batches before it', async () => {
     const stage = await loseEast(await started());
-    stage.north.store.reasonToReject = () => 'too ugly';
+    stage.north.store.reasonToReject = (batch) => (batch.includes('east.90') ? 'too ugly' : undefined);
 
     expect(await send(stage, stage.west, 'north')).toMatchObject({
       isComplete: false,
-      problems: [expect.stringContaining('too ugly')],
+      problems: [expect.stringMatching(/at the batch \d+:\d+ of its origin, .*too ugly/)],
     });
+    expect(messagesOn(stage.north)).toContain('k4=east.84');
   });
 
-  it('refuses its own name, an unknown peer, a misspelled option and an aborted signal', async () => {
+  it('refuses its own name, an unknown origin, topic or peer, a misspelled option and an aborted signal', async () => {
     const stage = await loseEast(await started());
     const call = (origin: string, options = {}) => stage.settle(stage.west.replication.sendCopiesOf(origin, options));
 
     await expect(call('west')).rejects.toThrow('make this call on the peers');
+    await expect(call('East')).rejects.toThrow('the origin is "East"');
+    await expect(call('east', { topic: 'order' })).rejects.toThrow('options.topic is "order"');
     await expect(call('east', { peer: 'south' })).rejects.toThrow('options.peer is "south"');
     await expect(call('east', { acceptGap: true })).rejects.toThrow('nearly spells "acceptGaps"');
     await expect(call('east', { signal: { aborted: true } })).rejects.toThrow('has aborted');

@@ -7,10 +7,12 @@ export type { Audience };
 /** Throws `invalidArgument`. */
 export function checkedAudience(audience: Audience): Audience {
   checkObject('the audience', audience);
-  checkList('the names of the audience', audience.names);
-  for (const name of audience.names)
+  const { names, excluded } = audience;
+  checkList('the names of the audience', names);
+  checkList('the excluded names of the audience', excluded ?? []);
+  for (const name of [...names, ...(excluded ?? [])])
     if (typeof name !== 'string') refuseArgument('a name of the audience', name, 'a text');
-  return { atMs: checkInteger('the time of the audience', audience.atMs), names: audience.names };
+  return { atMs: checkInteger('the time of the audience', audience.atMs), names, excluded };
 }
 
 export function newerAudience(a: Audience | undefined, b: Audience | undefined): Audience | undefined {
@@ -26,5 +28,6 @@ export function audienceWithCopies(stored: Audience | undefined, sent: Audience 
 }
 
 function commonAudience(a: Audience, b: Audience): Audience {
-  return { atMs: Math.max(a.atMs, b.atMs), names: a.names.filter((name) => b.names.includes(name)) };
+  const excluded = a.excluded || b.excluded ? [...new Set([...(a.excluded ?? []), ...(b.excluded ?? [])])] : undefined;
+  return { atMs: Math.max(a.atMs, b.atMs), names: a.names.filter((name) => b.names.includes(name)), excluded };
 }

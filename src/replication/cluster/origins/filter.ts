@@ -1,10 +1,10 @@
 /** The one question of consumers and refills: what of this batch is beyond that frontier? */
-import { Frontier, type OriginPlace } from '../../../modules/dedup-keys/index.js';
+import { type Frontier, type OriginPlace, stepsIn } from '../../../modules/dedup-keys/internal.js';
 import { isAfter } from '../../../modules/entry/index.js';
 import { checkList, IsthmusError } from '../../../modules/errors.js';
 import type { MessageHashes } from '../../send-queue/index.js';
 import type { ClusterFormat } from '../options.js';
-import type { Tag } from './tag.js';
+import { GAP_LIFE, type Tag } from './tag.js';
 
 export type Codec<Data, Message> = Pick<ClusterFormat<Data, Message>, 'decode' | 'encode'>;
 
@@ -39,10 +39,17 @@ function refuse(): never {
 }
 
 /**
- * The frontier beyond which a cluster takes a copy from another cluster than its origin. A message that its origin has lost and then written past
- * would come after newer messages of its key, so lives do not count. They count for a copy whose life has begun behind an earlier life.
+ * The frontier beyond which a cluster that has `held` takes a copy in a refill, whose sender has `goal`. A message that its origin has lost and then
+ * written past would come after newer messages of its key. So a life gets nothing where another life has passed its end, unless it has begun behind an earlier life.
  */
-export function refillBarOf(held: Frontier, { origin, range, position, after, follows }: Tag): Frontier {
+export function refillBarOf(held: Frontier, goal: Frontier, tag: Tag): Frontier {
+  const { origin, range, position, after, follows } = tag;
   const isFork = follows === 'otherLife' && after.some((step) => !isAfter(position, step.position));
-  return isFork ? held : Frontier.of(held.lastSteps(origin, range).map((step) => ({ origin, ...step })));
+  if (isFork) return held;
+  const last = held.lastSteps(origin, range);
+  const passed = goal
+    .stepsAt(tag)
+    .flatMap((end) => stepsIn(last, end.range).filter((step) => !isAfter(end.position, step.position)));
+  const givenUp = held.stepsAt({ ...tag, life: GAP_LIFE });
+  return [...passed, ...givenUp].reduce((bar, step) => bar.with({ origin, ...step }), held);
 }

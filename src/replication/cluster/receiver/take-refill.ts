@@ -79,7 +79,8 @@ export function takeRefill<Data>(
     }
     const plan = new RefillPlan<Data>(layout, holdings, held, codec);
     plan.passGaps(origin, Frontier.parse(refill.gaps));
-    for (const [i, tag] of tags.entries()) plan.take(tag, batches[i] as Data);
+    const goal = Frontier.parse(refill.goal);
+    for (const [i, tag] of tags.entries()) plan.take(goal, tag, batches[i] as Data);
     plan.passEmpty(origin, Frontier.parse(refill.empty ?? ''));
     const copies = await storePlan(topic, plan, origin, refill);
     return { type: 'refilled', state: 'stored', frontier: plan.held.compact().toString(), copies };
@@ -125,8 +126,8 @@ class RefillPlan<Data> {
     this.#refilled = this.#refilled.join(passed);
   }
 
-  take(tag: Tag, batch: Data): void {
-    const bar = refillBarOf(this.held, tag);
+  take(goal: Frontier, tag: Tag, batch: Data): void {
+    const bar = refillBarOf(this.held, goal, tag);
     if (bar.includes(tag)) return;
     const unseen = unseenOf(bar, tag, batch, this.codec);
     const parts = unseen === undefined ? [] : this.#partsOf(tag, unseen);
@@ -135,12 +136,14 @@ class RefillPlan<Data> {
     this.#refilled = this.#refilled.with(tag);
   }
 
-  *changes(): Iterable<{ segmentId: number; tagger: Tagger<Data>; stock: Stock }> {
+  /** A job without copies only brings an audience, for each segment that has one of this origin. */
+  *changes(origin: string): Iterable<{ segmentId: number; tagger: Tagger<Data>; stock: Stock }> {
     const refilled = this.#refilled.places();
     for (const { segmentId, range } of this.layout.active) {
-      if (!this.#taggers.has(segmentId) && !refilled.some((place) => overlaps(place.range, range))) continue;
-      const tagger = this.#taggerOf(segmentId);
       const stock = this.#stockOf(segmentId);
+      const isChanged = this.#taggers.has(segmentId) || refilled.some((place) => overlaps(place.range, range));
+      if (!isChanged && !(refilled.length === 0 && stock.audiences.has(origin))) continue;
+      const tagger = this.#taggerOf(segmentId);
       const changed = { stored: tagger.stored, refilled: stock.refilled.join(frontierIn(refilled, range)) };
       yield { segmentId, tagger, stock: { ...stock, ...changed } };
     }
@@ -182,7 +185,7 @@ async function storePlan<Data>(
 ): Promise<number> {
   const sent = refill.audience && checkedAudience(refill.audience);
   let copies = 0;
-  for (const { segmentId, tagger, stock } of plan.changes()) {
+  for (const { segmentId, tagger, stock } of plan.changes(origin)) {
     const { batches, tags } = tagger;
     for (const batch of batches) {
       const reason = await topic.reasonToReject?.(batch);

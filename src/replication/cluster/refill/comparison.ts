@@ -5,7 +5,7 @@ import { admits } from '../topic-rule.js';
 import { askPeer, frontierOf, type Had, type RefillContext, type RefillPeer, readHad } from './context.js';
 import { inParallel } from './in-parallel.js';
 
-const TOPICS_AT_ONCE = 4;
+const TOPICS_AT_ONCE = 32;
 
 /** A topic and a peer that are not known to be equal. */
 export interface OpenPair {

@@ -4,7 +4,7 @@ import type { Layout } from '../../../modules/layout/index.js';
 import type { ClusterClock } from '../clock.js';
 import type { PeerLink, RefillLoad } from '../link/index.js';
 import type { TopicRule } from '../options.js';
-import { type Holdings, readHoldings } from '../origins/index.js';
+import { type Audience, type Holdings, readHoldings } from '../origins/index.js';
 import { layoutOf, readFacts } from '../records.js';
 import type { ClusterSettings } from '../settings.js';
 import type { TopicFacts, TopicId } from '../store.js';
@@ -12,12 +12,21 @@ import type { StoreAccess } from '../store-access.js';
 import { admits } from '../topic-rule.js';
 import { describeRefusal, isRefusal, type Refilled, type RefillJob, type Refusal } from '../wire/index.js';
 
+const UNREACHABLE = 'the peer is unreachable or paused';
+
+export class NoTags extends Error {
+  constructor() {
+    super('the peer keeps no tags: upgrade the peer, and give its store keepsTags');
+  }
+}
+
 export interface RefillPeer<Data> {
   readonly name: string;
   readonly link: PeerLink<Data>;
   readonly rule: TopicRule | undefined;
   readonly isRunning: boolean;
   readonly isClosed: boolean;
+  readonly skipsHistory: boolean;
   /** How often it has begun to run: at first, and after each outage or pause. */
   readonly starts: number;
   isTopicPaused(name: string): boolean;
@@ -29,6 +38,8 @@ export interface RefillContext<Data> {
   readonly settings: ClusterSettings;
   readonly senders: ReadonlyMap<string, RefillPeer<Data>>;
   sizeOf(data: Data): number;
+  /** Of this cluster's own messages, now. */
+  audienceOf(topic: string): Audience;
 }
 
 /** What this cluster has had of one origin in a topic. */
@@ -58,22 +69,22 @@ export interface Errand<Data> extends Pick<RefillJob, 'create' | 'refill'> {
 /** Rejects if the job has failed, or if this cluster must not send the topic to the peer now. */
 export async function askPeer<Data>(
   peer: RefillPeer<Data>,
-  { topic, origin }: Had,
+  { topic, origin }: Pick<Had, 'topic' | 'origin'>,
   { load, ...errand }: Errand<Data> = {},
 ): Promise<Refilled | Refusal> {
-  if (!peer.isRunning || peer.isClosed) throw new Error('the peer is unreachable or paused');
+  if (!peer.isRunning || peer.isClosed) throw new Error(UNREACHABLE);
   if (peer.isTopicPaused(topic.name) || !admits(peer.rule, topic.name))
     throw new Error('the topic is paused or excluded');
   const job = { kind: 'refill', topic: topic.name, generation: topic.generation, origin, ...errand } as const;
   const answer = await peer.link.refill(job, load ?? { batches: [], batchBytes: 0 });
-  if (answer.type === 'failed') throw new Error(answer.reason);
+  if (answer.type === 'failed') throw new Error(peer.isRunning ? answer.reason : UNREACHABLE);
   return answer;
 }
 
 /** Throws unless the answer has the frontier of the peer. */
 export function frontierOf(answer: Refilled | Refusal, topic: TopicId): Frontier {
   if (isRefusal(answer)) throw new Error(describeRefusal(topic, answer));
-  if (answer.state === 'keepsNoTags') throw new Error('the store of the peer has no keepsTags');
+  if (answer.state === 'keepsNoTags') throw new NoTags();
   if (answer.state === 'reading') throw new Error('the peer is still reading its own batches');
   return Frontier.parse(answer.frontier);
 }

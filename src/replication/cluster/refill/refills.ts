@@ -1,10 +1,17 @@
-/** Connects the call `sendCopiesOf` and the comparison of survivors to the replication. */
+/** Connects the parts of this folder to the replication. */
+import type { Layout } from '../../../modules/layout/index.js';
 import type { ClusterClock } from '../clock.js';
+import type { FirstCopy } from '../link/index.js';
+import type { TopicRule } from '../options.js';
 import type { ReceiverStatus } from '../receiver-status.js';
 import type { ClusterSettings } from '../settings.js';
-import type { ClusterStore } from '../store.js';
+import type { ClusterStore, TopicId } from '../store.js';
 import type { StoreAccess } from '../store-access.js';
+import { admits } from '../topic-rule.js';
+import type { Audience } from '../wire/index.js';
+import { announceAudience } from './announce.js';
 import type { RefillContext, RefillPeer } from './context.js';
+import { ReturnedCopies } from './returned-copies.js';
 import { sendCopiesOf } from './send-copies.js';
 import { ABSENCE_MS, Survivors, type SurvivorsStatus } from './survivors.js';
 import type { SendCopiesOptions, SentCopies } from './types.js';
@@ -18,20 +25,38 @@ interface Parts<Data> {
   readonly members: {
     names(): readonly string[] | undefined;
     removedNames(): readonly string[];
+    ruleOf(name: string): TopicRule | undefined;
     otherSenders(): readonly { readonly name: string }[];
   };
-  readonly topics: { readonly peers: ReadonlyMap<string, RefillPeer<Data>>; ownNames(): readonly string[] | undefined };
+  readonly topics: {
+    readonly peers: ReadonlyMap<string, RefillPeer<Data>>;
+    ownNames(): readonly string[] | undefined;
+    untilAllCopied(options: { peer: string; topic: string }): Promise<void>;
+  };
   readonly receiver: { status(): ReceiverStatus };
 }
 
 export class Refills<Data> {
   readonly #context: RefillContext<Data>;
+  readonly #returned: ReturnedCopies<Data> | undefined;
   readonly #survivors: Survivors<Data> | undefined;
 
   constructor(private readonly parts: Parts<Data>) {
     const { clock, access, settings, store, format, members, topics } = parts;
-    this.#context = { clock, access, settings, senders: topics.peers, sizeOf: (data) => format.sizeOf(data) };
+    this.#context = {
+      clock,
+      access,
+      settings,
+      senders: topics.peers,
+      sizeOf: (data) => format.sizeOf(data),
+      audienceOf: (topic) => this.audienceOf(topic),
+    };
     if (store.keepsTags !== true) return;
+    this.#returned = new ReturnedCopies({
+      ...this.#context,
+      topicNames: () => topics.ownNames(),
+      untilAllCopied: (peer, topic) => topics.untilAllCopied({ peer, topic }),
+    });
     this.#survivors = new Survivors({
       ...this.#context,
       topicNames: () => topics.ownNames(),
@@ -41,12 +66,36 @@ export class Refills<Data> {
   }
 
   start(): void {
+    this.#returned?.start();
     this.#survivors?.start();
+  }
+
+  /** A peer whose rule fails counts as excluded. */
+  audienceOf(topic: string): Audience {
+    const { settings, members } = this.parts;
+    const { names = [], excluded } = Object.groupBy(members.names() ?? [], (peer) =>
+      admits(members.ruleOf(peer), topic) ? 'names' : 'excluded',
+    );
+    return { atMs: settings.now(), names, excluded };
+  }
+
+  announce(topic: TopicId): void {
+    announceAudience(this.#context, topic);
+  }
+
+  beforeFirstCopy(peer: string, topic: string, layout: Layout, first: FirstCopy): Promise<void> | undefined {
+    const sender = this.#context.senders.get(peer);
+    return sender && this.#returned?.sendBefore(sender, topic, layout, first);
   }
 
   async sendCopiesOf(origin: string, options: SendCopiesOptions | undefined): Promise<SentCopies[]> {
     const { clock, store, members } = this.parts;
-    const context = { ...this.#context, store, peerNames: () => members.names() };
+    const context = {
+      ...this.#context,
+      store,
+      peerNames: () => members.names(),
+      knows: (name: string) => [...this.#senderNames(), ...members.removedNames()].includes(name),
+    };
     const results = await clock.untilEnd(sendCopiesOf(context, origin, options));
     this.lookAgain(origin);
     return results;
@@ -61,11 +110,15 @@ export class Refills<Data> {
     return this.#survivors?.status();
   }
 
+  #senderNames(): string[] {
+    const { members } = this.parts;
+    return [...(members.names() ?? []), ...members.otherSenders().map(({ name }) => name)];
+  }
+
   /** A link shows whether its peer is there. Without a running link, only the requests of that cluster show it. */
   #silentOrigins(): string[] {
-    const { clock, members, topics, receiver } = this.parts;
-    const names = [...(members.names() ?? []), ...members.otherSenders().map(({ name }) => name)];
-    return names.filter((name) => {
+    const { clock, topics, receiver } = this.parts;
+    return this.#senderNames().filter((name) => {
       const sender = topics.peers.get(name);
       if (sender?.isRunning) return false;
       if (sender?.link.state === 'unreachable') return true;

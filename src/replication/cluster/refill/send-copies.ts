@@ -7,14 +7,14 @@ import { checkClusterName } from '../settings.js';
 import { checkSpelling, hasField, isData, type KnownFields } from '../spelling.js';
 import type { ClusterStore } from '../store.js';
 import { admissionOf } from '../topic-rule.js';
-import { type RefillContext, type RefillPeer, readHad } from './context.js';
+import { NoTags, type RefillContext, type RefillPeer, readHad } from './context.js';
 import { inParallel } from './in-parallel.js';
 import { type RefillRules, type RefillState, TopicRefill } from './topic-refill.js';
 import type { SendCopiesOptions, SentCopies } from './types.js';
 
-const TOPICS_AT_ONCE = 8;
+const TOPICS_AT_ONCE = 16;
 /** A topic has failed after so many failed attempts without a new copy. */
-const ATTEMPTS = 4;
+const ATTEMPTS = 7;
 const MAX_PROBLEMS = 10;
 /** A peer that joins or comes back needs some seconds. */
 const PEER_PATIENCE_MS = 15_000;
@@ -23,6 +23,7 @@ const OPTION_FIELDS = {
   peer: isData,
   topic: isData,
   acceptGaps: isData,
+  toNewPeer: isData,
   signal: (value) => hasField(value, 'aborted'),
 } satisfies KnownFields<SendCopiesOptions>;
 
@@ -30,6 +31,8 @@ export interface CallContext<Data> extends RefillContext<Data> {
   readonly store: Pick<ClusterStore<Data>, 'listTopics' | 'keepsTags'>;
   /** Undefined while the stored peers are unknown. */
   peerNames(): readonly string[] | undefined;
+  /** True for a peer, a removed peer and a sender. */
+  knows(cluster: string): boolean;
 }
 
 export async function sendCopiesOf<Data>(
@@ -41,6 +44,7 @@ export async function sendCopiesOf<Data>(
   checkCall(context, origin, options);
   const rules: RefillRules = {
     acceptsGaps: options.acceptGaps === true,
+    admitsNewPeer: options.toNewPeer === true,
     checkSignal() {
       if (options.signal?.aborted) throw new IsthmusError('invalidOperation', 'the signal of sendCopiesOf has aborted');
     },
@@ -52,10 +56,25 @@ export async function sendCopiesOf<Data>(
   }
   if (options.peer !== undefined && !members.includes(options.peer))
     refuseArgument('options.peer', options.peer, `one of ${show(members)}`);
-  const topics = options.topic === undefined ? await store.listTopics() : [options.topic];
-  checkList('the result of listTopics', topics);
+  const listed = await store.listTopics();
+  checkList('the result of listTopics', listed);
+  if (options.topic !== undefined && !listed.includes(options.topic))
+    refuseArgument('options.topic', options.topic, 'a topic of this cluster');
+  const topics = options.topic === undefined ? listed : [options.topic];
+  if (!context.knows(origin) && !(await hasCopiesOf(context, origin, topics))) {
+    refuseArgument('the origin', origin, 'the name of a cluster from which this cluster has received');
+  }
   const peers = options.peer === undefined ? members : [options.peer];
   return Promise.all(peers.map((peer) => new PeerRefill(context, origin, peer, rules).run(topics)));
+}
+
+async function hasCopiesOf<Data>(
+  context: CallContext<Data>,
+  origin: string,
+  topics: readonly string[],
+): Promise<boolean> {
+  for (const topic of topics) if ((await readHad(context, topic, origin))?.frontier.places().length) return true;
+  return false;
 }
 
 function checkCall<Data>({ store, settings }: CallContext<Data>, origin: string, options: SendCopiesOptions): void {
@@ -66,9 +85,11 @@ function checkCall<Data>({ store, settings }: CallContext<Data>, origin: string,
     refuseArgument('the origin', origin, 'the name of another cluster: make this call on the peers');
   checkObject('options', options);
   checkSpelling('options', options, OPTION_FIELDS);
-  const { topic, acceptGaps = false } = options;
+  const { topic, acceptGaps = false, toNewPeer = false } = options;
   if (topic !== undefined && typeof topic !== 'string') refuseArgument('options.topic', topic, 'the name of a topic');
   if (typeof acceptGaps !== 'boolean') refuseArgument('options.acceptGaps', acceptGaps, 'true or false');
+  if (typeof toNewPeer !== 'boolean') refuseArgument('options.toNewPeer', toNewPeer, 'true or false');
+  if (toNewPeer && options.peer === undefined) refuseArgument('options.peer', options.peer, 'the name of the new peer');
 }
 
 class PeerRefill<Data> {
@@ -111,7 +132,7 @@ class PeerRefill<Data> {
 
   async #refill(sender: RefillPeer<Data>, topic: string): Promise<void> {
     const state: RefillState = { copies: 0, failures: 0 };
-    for (let attempts = 1; admissionOf(sender.rule, topic).type !== 'excluded'; attempts++) {
+    for (let attempts = 1; ; attempts++) {
       const { copies } = state;
       try {
         await this.#attempt(sender, topic, state);
@@ -119,7 +140,7 @@ class PeerRefill<Data> {
       } catch (cause) {
         this.rules.checkSignal();
         if (state.copies > copies) attempts = 0;
-        if (attempts >= ATTEMPTS || !sender.isRunning) {
+        if (attempts >= ATTEMPTS || !sender.isRunning || cause instanceof NoTags) {
           this.#fail(`The topic ${show(topic)} has failed: ${messageOf(cause)}.`);
           break;
         }
@@ -134,9 +155,35 @@ class PeerRefill<Data> {
     const { context, rules } = this;
     const had = await readHad(context, topic, this.origin);
     if (had === undefined || had.frontier.places().length === 0) return;
-    const { isWithheld, gaps } = await new TopicRefill(context, sender, had, rules, state).run();
+    if (admissionOf(sender.rule, topic).type === 'excluded') return this.#takeExcluded(topic);
+    const { withheld, gaps, overtaken } = await new TopicRefill(context, sender, had, rules, state).run();
+    if (withheld !== undefined) this.#withheldTopics++;
+    if (withheld === 'unknown') {
+      const found = `The origin did not have this peer when it last wrote to the topic ${show(topic)}, so the peer does not get it.`;
+      this.#fail(`${found} If the peer may have those messages, pass toNewPeer.`);
+    }
+    this.#takeOvertaken(topic, overtaken);
+    this.#takeGaps(topic, gaps);
+  }
+
+  #takeExcluded(topic: string): void {
+    this.#withheldTopics++;
+    if (this.peer !== this.origin) return;
+    this.#fail(
+      `The rule of this cluster keeps the topic ${show(topic)} from its origin. Change the rule, or make this call on another cluster.`,
+    );
+  }
+
+  #takeOvertaken(topic: string, [place]: readonly OriginPlace[]): void {
+    if (place === undefined) return;
+    const found = `In the topic ${show(topic)}, the peer lacks ${describeGap(place)}, which cannot return, because it has newer ones.`;
+    if (this.rules.acceptsGaps) this.#note(found);
+    else this.#fail(`${found} To go on without them, pass acceptGaps.`);
+  }
+
+  #takeGaps(topic: string, gaps: readonly OriginPlace[]): void {
+    const { rules } = this;
     const [gap] = gaps.toSorted((a, b) => comparePositions(a.position, b.position));
-    if (isWithheld) this.#withheldTopics++;
     if (gap === undefined) return;
     this.#topicsWithGaps++;
     if (rules.acceptsGaps) this.#note(`In the topic ${show(topic)}, the peer has given up ${describeGap(gap)}.`);

@@ -96,11 +96,11 @@ export class Survivors<Data> {
     return watch;
   }
 
-  /** A cluster that comes back from an outage can have been restored. */
+  /** A cluster that comes back from an outage can have been restored. A removed origin sends no more, and each start of a process compares for it. */
   #occasion(origin: string, isRemoved: boolean): string {
+    if (isRemoved) return JSON.stringify(this.#peersBeside(origin));
     const { senders } = this.context;
     return JSON.stringify([
-      isRemoved,
       senders.get(origin)?.starts,
       this.#peersBeside(origin).map((name) => [name, senders.get(name)?.starts]),
     ]);
@@ -121,7 +121,8 @@ export class Survivors<Data> {
     const open = await compare(context, origin, pairs);
     watch.isBusy = false;
     watch.open = open;
-    watch.dueMs = context.clock.nowMs + (open.length > 0 ? PAUSE_MS.open : PAUSE_MS.all);
+    const restMs = context.removedOrigins().includes(origin) ? Number.POSITIVE_INFINITY : PAUSE_MS.all;
+    watch.dueMs = context.clock.nowMs + (open.length > 0 ? PAUSE_MS.open : restMs);
     const differences = differencesIn(open, origin, context.settings.cluster);
     watch.status = { differences, isKnown: open.every(({ lacking }) => lacking !== undefined) };
   }

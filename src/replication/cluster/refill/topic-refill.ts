@@ -3,6 +3,8 @@
  * request under way, and stores no progress.
  */
 import { Frontier, type OriginPlace } from '../../../modules/dedup-keys/index.js';
+import { formatSourcePosition } from '../../../modules/entry/index.js';
+import { messageOf } from '../../../modules/errors.js';
 import type { Segment } from '../../../modules/layout/index.js';
 import type { StoredBatch } from '../../send-queue/index.js';
 import { COPY_BYTES } from '../../send-queue/internal.js';
@@ -28,20 +30,27 @@ const READ: ReadLimit = { maxBatches: 4_000, maxBytes: 4 * 2 ** 20 };
 /** What outlasts an attempt. */
 export interface RefillState {
   copies: number;
-  /** Each failed attempt halves the requests. */
+  /** Each failed attempt quarters the requests, so that a batch which the peer refuses ends up alone. */
   failures: number;
 }
 
 export interface RefillRules {
   readonly acceptsGaps: boolean;
+  /** True if a peer that the origin did not know may get the topic. */
+  readonly admitsNewPeer?: boolean;
+  /** Default: the copies that this cluster had at the start. */
+  isWanted?(place: OriginPlace): boolean;
   /** Throws once the caller has given up. */
   checkSignal(): void;
 }
 
 export interface RefillOutcome {
-  readonly isWithheld: boolean;
+  /** Set if the peer lacks messages, and the origin has excluded it, or did not know it. */
+  readonly withheld?: 'excluded' | 'unknown';
   /** The messages that the peer lacks, and that this cluster cannot send. */
   readonly gaps: readonly OriginPlace[];
+  /** The messages of the peer's own producers that it lacks, and has written past. */
+  readonly overtaken: readonly OriginPlace[];
 }
 
 export class TopicRefill<Data> implements Visitor<Data> {
@@ -71,15 +80,18 @@ export class TopicRefill<Data> implements Visitor<Data> {
     const shown = await this.#askForFrontier();
     this.#confirmed = frontierOf(shown, had.topic);
     this.#planned = this.#confirmed;
-    if (lackedBy(this.#confirmed, had.frontier, origin).length === 0) return { isWithheld: false, gaps: [] };
+    if (lackedBy(this.#confirmed, had.frontier, origin).length === 0) return this.#outcome();
     this.#audience = newerAudience(had.audience, 'audience' in shown ? shown.audience : undefined);
-    if (peer.name !== origin && this.#audience?.names.includes(peer.name) !== true)
-      return { isWithheld: true, gaps: [] };
+    const { names = [], excluded = [] } = this.#audience ?? {};
+    if (peer.name !== origin && !names.includes(peer.name)) {
+      const withheld = excluded.includes(peer.name) ? 'excluded' : 'unknown';
+      if (withheld === 'excluded' || !this.rules.admitsNewPeer) return { withheld, gaps: [], overtaken: [] };
+    }
 
     const isAtEnd = await new SegmentWalk(this.#reads, had.layout, new Map()).run(this);
     await this.#send();
     if (isAtEnd) await this.#sendEnd();
-    return { isWithheld: false, gaps: this.#gaps };
+    return this.#outcome();
   }
 
   room(): ReadLimit {
@@ -90,9 +102,10 @@ export class TopicRefill<Data> implements Visitor<Data> {
   async take(_: Segment, { batches }: SegmentRead<Data>): Promise<number> {
     for (const [i, batch] of batches.entries()) {
       const tag = batch.isCopy && batch.tag ? parseTag(batch.tag) : undefined;
-      if (tag?.origin !== this.had.origin || refillBarOf(this.#planned, tag).includes(tag)) continue;
-      // This copy has come during the call, so the audience can be older than it.
-      if (!this.had.frontier.includes(tag)) continue;
+      if (tag?.origin !== this.had.origin || this.#planned.includes(tag)) continue;
+      // A copy that has come during the call can be newer than the audience.
+      if (!(this.rules.isWanted?.(tag) ?? this.had.frontier.includes(tag))) continue;
+      if (refillBarOf(this.#planned, this.had.frontier, tag).includes(tag)) continue;
       const gaps = placesBefore(tag).filter((place) => !this.#planned.hasPassed(place));
       // The peer passes the gaps of a request before it takes the copies.
       if (gaps.length > 0 || !this.#hasRoomFor(batch)) await this.#send();
@@ -101,6 +114,15 @@ export class TopicRefill<Data> implements Visitor<Data> {
       this.#planned = this.#planned.with(tag);
     }
     return batches.length;
+  }
+
+  #outcome(): RefillOutcome {
+    const { had, peer } = this;
+    const held = this.#confirmed;
+    const isOvertaken = (place: OriginPlace): boolean =>
+      held.hasPassed(place) && !held.includes(place) && !held.includes({ ...place, life: GAP_LIFE });
+    const named = had.stored.places().filter(({ life }) => life !== undefined && life !== GAP_LIFE);
+    return { gaps: this.#gaps, overtaken: peer.name === had.origin ? named.filter(isOvertaken) : [] };
   }
 
   async #askForFrontier(): Promise<Refilled | Refusal> {
@@ -136,11 +158,11 @@ export class TopicRefill<Data> implements Visitor<Data> {
     return true;
   }
 
-  #hasRoomFor({ data }: StoredBatch<Data>): boolean {
+  #hasRoomFor({ data, tag = '' }: StoredBatch<Data>): boolean {
     const { context, state } = this;
     const { batches, batchBytes } = this.#next;
-    const limit = Math.min(REQUEST_BYTES, context.settings.maxRequestBytes) / 2 ** state.failures;
-    return batchBytes + context.sizeOf(data) + (batches.length + 1) * COPY_BYTES <= limit;
+    const limit = Math.min(REQUEST_BYTES, context.settings.maxRequestBytes) / 4 ** state.failures;
+    return batchBytes + context.sizeOf(data) + (batches.length + 1) * (COPY_BYTES + tag.length) <= limit;
   }
 
   #add({ data, tag = '' }: StoredBatch<Data>): void {
@@ -161,12 +183,20 @@ export class TopicRefill<Data> implements Visitor<Data> {
       throw new Error('the store has changed during the call');
     const refill = {
       expected: this.#confirmed.toString(),
+      goal: had.frontier.toString(),
       gaps: gaps.toString(),
       empty: empty.toString(),
       audience: this.#audience,
       tags,
     };
-    const answer = await askPeer(this.peer, had, { refill, load: { batches, batchBytes } });
+    const answer = await askPeer(this.peer, had, { refill, load: { batches, batchBytes } }).catch((cause: unknown) => {
+      const [first] = tags;
+      if (first === undefined) throw cause;
+      throw new Error(
+        `at the batch ${formatSourcePosition(parseTag(first).position)} of its origin, ${messageOf(cause)}`,
+        { cause },
+      );
+    });
     this.#confirmed = frontierOf(answer, had.topic);
     if (!('copies' in answer)) throw new Error('the peer has lost copies during the call');
     state.copies += answer.copies;

@@ -11,6 +11,11 @@ export interface SendCopiesOptions {
    * first make the call without this option on each cluster. Default false.
    */
   readonly acceptGaps?: boolean | undefined;
+  /**
+   * With true, `peer` also gets the topics in which the origin last wrote before it had that peer. It still gets no topic that the origin has
+   * excluded for it. Default false.
+   */
+  readonly toNewPeer?: boolean | undefined;
   /** An `AbortSignal`. When it aborts, the promise rejects. A later call goes on. */
   readonly signal?: { readonly aborted: boolean } | undefined;
 }
@@ -18,13 +23,13 @@ export interface SendCopiesOptions {
 /** What `sendCopiesOf` has done for one peer. */
 export interface SentCopies {
   readonly peer: string;
-  /** True if the peer has, or has given up, all that this cluster may send it. */
+  /** True if the peer has, or has given up, all that no rule keeps from it. */
   readonly isComplete: boolean;
   /** The number of batches that the peer has stored. */
   readonly copies: number;
   /** The number of topics in which the peer lacks messages that this cluster cannot send. With `acceptGaps`, it has given them up. */
   readonly topicsWithGaps: number;
-  /** The number of topics that the peer does not get, because their origin did not send them to it. */
+  /** The number of topics that the peer does not get, because of a rule, or because the origin did not have that peer. */
   readonly withheldTopics: number;
   /** The first gaps and failures, as sentences. */
   readonly problems: readonly string[];

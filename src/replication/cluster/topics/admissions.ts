@@ -93,7 +93,7 @@ export class Admissions<Data, Message extends MessageHashes> {
 
   /** Only a new topic can trust a read. In any other topic, an earlier transaction can be about to change the record. */
   async #store(topic: Topic<Data, Message>, applied: Applied, isNew: boolean): Promise<void> {
-    const { clock, access, settings } = this.sender.context;
+    const { clock, access, settings, hooks } = this.sender.context;
     const { name } = topic.id;
     const owner = { cluster: settings.cluster, peer: this.sender.name, facts: topic.id };
     const isExcluded = applied.type === 'excluded';
@@ -108,6 +108,7 @@ export class Admissions<Data, Message extends MessageHashes> {
       await access.write(name, urgency, async (writes) => {
         if (!isOutdated()) await (isExcluded ? storeExclusion : endExclusion)(writes, owner);
       });
+      if (isExcluded && !isOutdated()) hooks.onExcluded(topic.id);
     };
     // A join at the latest message fixes no starting point in a topic that has progress.
     while (this.sender.isJoining(name) && !isOutdated()) await clock.sleep(SECOND_MS);

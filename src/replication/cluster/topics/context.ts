@@ -2,11 +2,12 @@
 import type { BatchFormat, Layout, RebatchBudget } from '../../send-queue/index.js';
 import type { ReadHabit } from '../../send-queue/internal.js';
 import type { ClusterClock } from '../clock.js';
+import type { FirstCopy } from '../link/index.js';
 import type { NodeShare } from '../node-share.js';
 import type { ClusterSettings } from '../settings.js';
 import type { ClusterStore, TopicId } from '../store.js';
 import type { StoreAccess } from '../store-access.js';
-import type { Described } from '../wire/index.js';
+import type { Audience, Described } from '../wire/index.js';
 
 /** Connects the topics to the members and to the layouts. Each function must be quick. */
 export interface TopicHooks {
@@ -14,8 +15,11 @@ export interface TopicHooks {
   hasAllPeers(): boolean;
   /** How far the receiver of this process is behind with the jobs of its peers. */
   receiverDelayMs(): number;
-  /** The peers whose rules admit the topic. */
-  audienceOf(topic: string): readonly string[];
+  audienceOf(topic: string): Audience;
+  /** The first copy of a life or a segment waits for the result, and fails with it. */
+  beforeFirstCopy(peer: string, topic: string, layout: Layout, first: FirstCopy): Promise<void> | undefined;
+  /** The exclusion of this topic for some peer is stored. */
+  onExcluded(topic: TopicId): void;
   onLoss(peer: string): void;
   /** A topic is new, has come into the share of this node, or a read has shown another layout. Reads can overtake each other. */
   onTopic(topic: TopicId, layout: Layout | undefined): void;

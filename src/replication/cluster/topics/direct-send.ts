@@ -94,6 +94,7 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     this.openedAtMs = context.clock.nowMs;
     this.#destination = sender.link.destination(topic.idInLife, {
       creation: () => this.#creation,
+      beforeFirstCopy: (first) => context.hooks.beforeFirstCopy(sender.name, topic.id.name, topic.fullLayout, first),
       tagging: () => sender.taggingOf(topic),
       onDescribed: (described) => context.hooks.onDescribed(topic.id, topic.layout, sender.name, described),
       onRefused: (refusal) => pair.takeRefusal(refusal),

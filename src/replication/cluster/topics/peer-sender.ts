@@ -144,6 +144,11 @@ export class PeerSender<Data, Message extends MessageHashes> {
     return this.#rule;
   }
 
+  /** True if the peer has joined at the latest message. */
+  get skipsHistory(): boolean {
+    return this.peer.join !== undefined;
+  }
+
   get owedAfter(): SourcePosition | undefined {
     return this.peer.join?.owedAfter(this.link.earlierJoinId);
   }
@@ -199,9 +204,8 @@ export class PeerSender<Data, Message extends MessageHashes> {
   /** The keys of fixed partitions have no range, so their copies can have no tags. */
   taggingOf({ id, fullLayout }: TopicSide): Tagging | undefined {
     if (hasPartitions(fullLayout)) return undefined;
-    const { settings, hooks } = this.context;
-    const audience = { atMs: settings.now(), names: hooks.audienceOf(id.name) };
-    return this.peer.join === undefined ? { audience } : { audience, skipsHistory: true };
+    const audience = this.context.hooks.audienceOf(id.name);
+    return this.skipsHistory ? { audience, skipsHistory: true } : { audience };
   }
 
   isJoining(topic: string): boolean {

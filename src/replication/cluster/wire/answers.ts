@@ -192,6 +192,7 @@ function checkedAnswer(answer: Answer, job: Job): Answer {
   checkObject('the answer of the peer', answer);
   if (answer.type === 'failed') return checkedFailure(answer);
   if (answer.type === 'unknownKind' && job.kind === 'changes') return { type: 'changed' };
+  if (answer.type === 'unknownKind' && job.kind === 'refill') return { type: 'refilled', state: 'keepsNoTags' };
   if (answer.type === 'unknownKind')
     return failed(`the peer does not know the job ${show(job.kind)}: upgrade the peer`);
   if (isRefusal(answer) && 'topic' in job) {

@@ -1,0 +1,19 @@
+/** Tells the peers that a topic has a smaller audience. The next copy would tell them too, but this cluster can be lost before it. */
+import { REFRESH_MS } from '../intervals.js';
+import type { TopicId } from '../store.js';
+import { admits } from '../topic-rule.js';
+import { askPeer, type RefillContext, type RefillPeer } from './context.js';
+
+export function announceAudience<Data>(context: RefillContext<Data>, topic: TopicId): void {
+  for (const peer of context.senders.values()) context.clock.start(() => announceTo(context, peer, topic));
+}
+
+/** The sender of this topic and peer reports the same failures. */
+async function announceTo<Data>(context: RefillContext<Data>, peer: RefillPeer<Data>, topic: TopicId): Promise<void> {
+  while (!peer.isClosed && admits(peer.rule, topic.name)) {
+    const refill = { expected: '', goal: '', gaps: '', tags: [], audience: context.audienceOf(topic.name) };
+    const asked = askPeer(peer, { topic, origin: context.settings.cluster }, { refill });
+    if ((await asked.catch(() => undefined)) !== undefined) return;
+    await context.clock.sleep(REFRESH_MS);
+  }
+}
