@@ -5,6 +5,7 @@ import { EMPTY } from './site.js';
 import type { World } from './world.js';
 
 const ROUNDS = 20;
+const NOTHING_SENT = { isComplete: true, copies: 0, topicsWithGaps: 0, withheldTopics: 0, problems: [] };
 /** The longest backoff of a link fits into this time. */
 const RECOVERY_MS = 120_000;
 
@@ -27,6 +28,11 @@ export async function sendCopies(
     world.tell(`${host.name} has sent the copies of ${origin}: ${JSON.stringify(results)}`);
     for (const { copies } of results) world.count('copies of sendCopiesOf', copies);
     return results;
+  } catch (error) {
+    // A restore can have taken all that the cluster knew of this origin.
+    const isUnknown = String(error).includes('from which this cluster has received');
+    if (!isUnknown || [...host.site.had].some((message) => message.origin === origin)) throw error;
+    return peers.map(({ peer }) => ({ ...NOTHING_SENT, peer: peer.name }));
   } finally {
     if (options.acceptGaps) noteGivenUp();
   }
@@ -45,7 +51,7 @@ export async function completeSurvivors(world: World, origin: string): Promise<v
     });
     const results = await world.settle(Promise.all(calls));
     if (results.some(({ copies }) => copies > 0)) continue;
-    if (results.every(({ isComplete }) => isComplete)) return;
+    if (results.every((result) => result.isComplete || isFinal(world, result.host, origin, result))) return;
     const stopped = results.find(({ topicsWithGaps }) => topicsWithGaps > 0);
     if (stopped === undefined) continue;
     world.count('accepted gaps');
@@ -53,6 +59,16 @@ export async function completeSurvivors(world: World, origin: string): Promise<v
     await world.settle(sendCopies(world, stopped.host, origin, { peer: stopped.peer, acceptGaps: true }));
   }
   world.complain(`the procedure has no end: the copies of ${origin} are not complete after ${ROUNDS} rounds`);
+}
+
+/** True if no further call can help: a rule or an unknown peer keeps the topic back, or the origin has written past its lost messages. */
+function isFinal(world: World, host: Host, origin: string, { peer, problems, withheldTopics, topicsWithGaps }: SentCopies): boolean {
+  if (withheldTopics > 0) return true;
+  if (topicsWithGaps > 0 || !problems.some((problem) => problem.includes('cannot return'))) return false;
+  const { site } = host.linkTo(peer)?.peer ?? host;
+  const isLacking = [...host.site.had].some((message) => message.origin === origin && !site.had.has(message));
+  if (!isLacking) world.complain(`a false loss in sendCopiesOf: ${problems}`);
+  return true;
 }
 
 /** Ends the faults of the network, joins all survivors, and waits for their links. */
