@@ -19,7 +19,9 @@ const clusters = Object.entries({ east, west }).map(([name, log]) => {
   const topic = { ...ports, remote: directRemote(name, ports.copies) };
   return { name, openTopic: () => topic };
 });
-const supervisor = createSupervisor({ clusters }, { topics: { orders: {} } });
+// A log in a file has no replica that could lag. If your logs have replicas, remove this option: entries then stay for a minute.
+const replicator = { maxReplicaLagMs: 0 };
+const supervisor = createSupervisor({ clusters }, { topics: { orders: {} }, replicator });
 
 // 3. A producer writes on east.
 const message = { partitionKey: 'anna', payload: Buffer.from('hello') };

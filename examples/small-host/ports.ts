@@ -23,7 +23,7 @@ export interface Ports {
   cursors(to: string): CursorStore;
   layoutHost(): LayoutHost;
   readonly copies: CopyStore;
-  /** `supervisor.prune()` calls this. `hasDrained` is true if every destination has all entries of a segment. */
+  /** `supervisor.prune()` calls this. `hasDrained` is true if no destination needs a segment any more. */
   prune(hasDrained: (segmentId: number) => boolean): Promise<void>;
 }
 

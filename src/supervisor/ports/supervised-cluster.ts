@@ -179,7 +179,7 @@ export interface SupervisedTopic {
   stopAutomaticMerges?(): Promise<string | undefined>;
   /** @internal Replaces `stopAutomaticMerges`. */
   readonly scaling?: BrokerScaling;
-  /** Deletes the sealed segments that nothing needs. `hasDrained` is true if every destination has all entries of a segment. */
+  /** Deletes the sealed segments that nothing needs. `hasDrained` is true if no destination needs a segment, even after a failover. */
   prune?(hasDrained: (segmentId: number) => boolean): unknown;
   /** The last known layout, for the status. */
   readonly layout?: Layout | undefined;

@@ -1,5 +1,5 @@
 /** Creates the replicator of one topic to one remote cluster. */
-import { IsthmusError, show } from '../../modules/errors.js';
+import { checkInteger, IsthmusError, show } from '../../modules/errors.js';
 import { PARTITION_HASHES } from '../../modules/ring/index.js';
 import { systemClock } from '../../platform/index.js';
 import { logReplicatorEvent } from './event-log.js';
@@ -30,6 +30,7 @@ export function createReplicator(ports: ReplicatorPorts, given: ReplicatorOption
   if (move?.hash !== undefined && !PARTITION_HASHES.includes(move.hash)) {
     throw new IsthmusError('invalidArgument', `hash is ${show(move.hash)}: ${PARTITION_HASHES.join(', ')}`);
   }
+  if (options.maxReplicaLagMs !== undefined) checkInteger('maxReplicaLagMs', options.maxReplicaLagMs);
   if (startAt !== 'earliest' && startAt !== 'latest') {
     throw new IsthmusError('invalidArgument', `startAt is ${show(startAt)}: earliest or latest`);
   }

@@ -36,6 +36,11 @@ export interface Source
   prepare(): Promise<void>;
   /** The source keeps acknowledged entries until a check has found their copies. */
   readonly checked: ((cursors: ReadonlyMap<number, CursorRecord>, agoMs: number) => Promise<void>) | undefined;
+  /**
+   * The replicator keeps the entries for a failover of the remote, by acknowledging them late. A source with `checked` keeps them
+   * itself. A source with claims relies on its retention, because its processes see each other's progress by the subscription.
+   */
+  readonly needsLateAcknowledgements: boolean;
   /** An operator can clear the subscription without a trace, so a process that stops leaves one entry unacknowledged. */
   readonly leftEntries: LeftEntries | undefined;
   /** An earlier cursor, which can show that a restored remote has the entries that the source has deleted. */
@@ -107,6 +112,9 @@ export function withCapabilities(port: EntrySource, clock: Clock = systemClock):
     },
     get checked() {
       return optional('checked');
+    },
+    get needsLateAcknowledgements() {
+      return port.checked === undefined && port.claim === undefined;
     },
     get leftEntries() {
       return port.leftEntries;

@@ -16,6 +16,11 @@ it('the status is never green while messages are overdue, names every loss, and 
   expect(expected.filter((what) => !counts.has(what))).toEqual([]);
 });
 
+it('the status tells the truth while a replicator keeps entries for a failover', async () => {
+  const { failure } = await simulateHealth({ seeds: [2, 4, 6], steps: 6, maxReplicaLagMs: 60_000 });
+  expect(failure).toBeUndefined();
+});
+
 it('entries that were copied just before a crash, and have expired since, are no certain loss', async () => {
   const { failure, counts } = await simulateHealth({ seeds: [77120000], steps: 6 });
   expect([failure, counts.has('problem messagesMaybeLost')]).toEqual([undefined, true]);

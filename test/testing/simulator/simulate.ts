@@ -24,7 +24,9 @@ import {
 } from './worlds/simulation-schedule.js';
 
 /** The options of `simulate`. */
-export interface SimulateOptions extends SimulationScheduleOptions, Pick<SimulationSettings, 'onTrace'> {
+export interface SimulateOptions
+  extends SimulationScheduleOptions,
+    Pick<SimulationSettings, 'onTrace' | 'maxReplicaLagMs'> {
   /** The number of simulations, or a list of their seeds; default 100. A seed is a safe integer. */
   readonly seeds?: number | readonly number[];
   /** The seed of the first simulation; default 1. Used only if the option `seeds` is a count instead of a list. */
@@ -66,7 +68,7 @@ export interface SimulationReport {
 export async function simulate(options: SimulateOptions = {}): Promise<SimulationReport> {
   const seeds = seedsOf(options);
   checkOptions(options);
-  const { codecs = {}, onWorld, shrinks = true } = options;
+  const { codecs = {}, maxReplicaLagMs = 0, onWorld, shrinks = true } = options;
   const schedules = arbSimulationSchedule(options);
   const tally = new Tally();
   for (const seed of seeds) {
@@ -74,7 +76,7 @@ export async function simulate(options: SimulateOptions = {}): Promise<Simulatio
     const broken = await breakOf(schedule, { ...options, codecs }, (world) => tally.add(schedule, world));
     if (broken !== undefined) {
       const isSame = async (other: SimulationSchedule) => {
-        const again = await breakOf(other, { codecs });
+        const again = await breakOf(other, { codecs, maxReplicaLagMs });
         return again?.invariant === broken.invariant ? again.message : undefined;
       };
       const shortest = shrinks

@@ -24,6 +24,10 @@ describe('simulated clusters', () => {
   it.each([
     ['clusters with all kinds of faults', { seeds: 15, steps: 25 }],
     ['clusters that are restored from backups', { scenario: 'restore', seeds: 15, steps: 40 }],
+    [
+      'restored clusters whose replicator acknowledges late',
+      { scenario: 'restore', seeds: 10, steps: 40, maxReplicaLagMs: 3_000 },
+    ],
     ['moves', { scenario: 'move', seeds: 15, steps: 40 }],
     ['cut-overs', { scenario: 'cutover', seeds: 3, steps: 10 }],
     ['three clusters', { clusters: 3, seeds: 5, steps: 30 }],

@@ -4,6 +4,7 @@ import { checkInteger, IsthmusError, NewerVersionError, show } from '../../../mo
 import { type CreateLayoutOptions, checkStorable, createLayout } from '../../../modules/layout/index.js';
 import type { SegmentHash } from '../../../modules/ring/index.js';
 import { defaultCodecs, detached, systemClock, timeOfDay, withChecksum } from '../../../platform/index.js';
+import { REPLICA_LAG_MS } from '../../core/replication/index.js';
 import type { BrokerStorage, Clock, SubscriptionCluster, TopicListUpdate, WatchIdle } from '../../ports/index.js';
 import { clearDeleted, markDeleted } from './deletion.js';
 import { BROKER, type BrokerRecord, checkName, FORMAT } from './format.js';
@@ -101,7 +102,7 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
   const remotesOf = (topic: string) => checkRemotes(`remotesOf(${show(topic)})`, options.remotesOf?.(topic) ?? remotes);
   const prunesUnconsumed = byTopic('pruneWithoutConsumers', options.pruneWithoutConsumers ?? false);
   const maxEntryBytes = entryLimitOf(storage, options.maxEntryBytes);
-  const maxReplicaLagMs = checkInteger('maxReplicaLagMs', options.maxReplicaLagMs ?? 60_000);
+  const maxReplicaLagMs = checkInteger('maxReplicaLagMs', options.maxReplicaLagMs ?? REPLICA_LAG_MS);
   const leaseMs = checkInteger('leaseMs', options.leaseMs ?? 10_000, 1);
   const pollMs = checkInteger('pollMs', options.pollMs ?? (storage.watch === undefined ? 100 : 1_000), 1);
   const codecs = withChecksum(options.codecs ?? (await defaultCodecs()));

@@ -1,7 +1,13 @@
 /** Decides which replicated entries may be deleted: those whose copies have outlasted the lag of the remote's replicas. */
 
 import { hasReached } from '../../../modules/entry/index.js';
-import { type CursorRecord, copyPlacesOf, readFromOf } from '../../core/replication/index.js';
+import {
+  type CursorRecord,
+  copyPlacesOf,
+  hasLasted,
+  readFromOf,
+  withPossibleTime,
+} from '../../core/replication/index.js';
 import type { CheckedCopies, LastCopies, SubscriptionRecord } from './format.js';
 import { indexIn } from './topic-store.js';
 
@@ -23,11 +29,11 @@ export function afterCheck(stored: CheckedCopies | undefined, check: Check, lagM
   const restoredAtMs = cursor.stepBack?.atMs;
   const known: CheckedCopies =
     stored !== undefined && stored.restoredAtMs === restoredAtMs ? stored : { lasted: 0, marks: [] };
-  // A check vouches for nothing after its cursor. A mark from a clock that was far ahead would never last.
+  // A check vouches for nothing after its cursor.
   const covered = known.marks
     .filter((mark) => mark.next <= next)
-    .map((mark) => (mark.sinceMs > beganAtMs + lagMs ? { ...mark, sinceMs: beganAtMs } : mark));
-  const ripe = covered.filter(({ sinceMs }) => sinceMs + lagMs <= beganAtMs);
+    .map((mark) => withPossibleTime(mark, beganAtMs, lagMs));
+  const ripe = covered.filter((mark) => hasLasted(mark, beganAtMs, lagMs));
   const lasted = Math.max(Math.min(known.lasted, next), ...ripe.map((mark) => mark.next));
   const marks = covered.filter((mark) => mark.next > lasted);
   if (next > (marks.at(-1)?.next ?? lasted)) {
@@ -63,8 +69,17 @@ export function neededFrom(
   if (subscription?.checked === undefined && cursors.size === 0) return acknowledged;
   const [checked, cursor] = [subscription?.checked?.[segmentId], cursors.get(segmentId)];
   // A restore leaves the subscription where it was, although the entries before it are being sent again.
+  if (delaysAcknowledgements(cursors))
+    return Math.min(acknowledged, cursor === undefined ? 0 : indexIn(segmentId, readFromOf(cursor)));
   if (checked === undefined || (cursor !== undefined && cursor.stepBack?.atMs !== checked.restoredAtMs)) return 0;
   return Math.min(acknowledged, checked.lasted);
+}
+
+/** True if the latest replicator keeps the entries itself. It does so if a wrapper of the source has left out `checked`. */
+function delaysAcknowledgements(cursors: ReadonlyMap<number, CursorRecord>): boolean {
+  const ofSegments = [...cursors.values()].filter(({ settled }) => settled !== undefined);
+  const latestSession = Math.max(...ofSegments.map(({ session }) => session));
+  return ofSegments.some(({ session, kept }) => session === latestSession && kept !== undefined);
 }
 
 /** When a check can let further entries of a segment last, or mark them; undefined if no acknowledged entry waits for a check. */

@@ -36,9 +36,11 @@ export {
 export * from './cursor/cursor-json.js';
 export * from './cursor/cursor-record.js';
 export { buffersChecksum, deletedAt, type Evidence, entryChecksum, publishTimeOf } from './cursor/evidence.js';
+export * from './cursor/kept-entries.js';
 export * from './cursor/losses.js';
 export { OWED_LEDGERS, owedIn } from './cursor/owed-entries.js';
 export { areParentsDrained, hasStartedChild } from './cursor/parent-gate.js';
+export * from './cursor/replica-lag.js';
 export * from './cursor/reset.js';
 export * from './cursor/restores.js';
 export * from './cursor/sharing.js';

@@ -3,7 +3,7 @@
 import { IsthmusError, show } from '../../../modules/errors.js';
 import type { Layout } from '../../../modules/layout/index.js';
 import { withSignals } from '../../../platform/index.js';
-import { recordAfter, resetChanges, TOPIC_ID } from '../../core/replication/index.js';
+import { recordAfter, recordOf, resetChanges, TOPIC_ID } from '../../core/replication/index.js';
 import type {
   AuditPorts,
   Clock,
@@ -14,6 +14,7 @@ import type {
 } from '../../ports/index.js';
 import type { KeptBacklog, NamedDirection, Operations, StoredDirection } from '../../ports/private/index.js';
 import { currentLayout } from '../current-layout.js';
+import { replicatedUpTo, withoutKept } from '../restores/kept-entries.js';
 import { type Source, withCapabilities } from '../source.js';
 import { checkOnPorts } from './check-ports.js';
 import { withTopic } from './with-topic.js';
@@ -76,10 +77,13 @@ class DirectionOnPorts implements StoredDirection {
 
   backlog(): Promise<KeptBacklog> {
     return this.withEnds(async ({ source: ports }) => {
-      const hasCursors = (await this.cursors(ports).load()).size > 0;
+      const records = await this.cursors(ports).load();
+      const hasCursors = records.size > 0;
       // Do not use the source of a direction that does not exist, because that may create its subscription.
       const backlogs = await (ports.backlogs?.(this.named.to) ?? (hasCursors ? this.backlogsOf(ports) : new Map()));
-      return backlogs.size === 0 && !hasCursors ? 'none' : [...backlogs.values()].reduce((sum, one) => sum + one, 0);
+      if (backlogs.size === 0 && !hasCursors) return 'none';
+      const waiting = await withoutKept(backlogs, records, () => this.source(ports));
+      return [...waiting.values()].reduce((sum, one) => sum + one, 0);
     });
   }
 
@@ -116,16 +120,19 @@ class DirectionOnPorts implements StoredDirection {
       // Reading the layout of a new source also creates its subscription again.
       const source = this.source(ports);
       const layout = await this.layoutOf(source);
-      const changes = new Map(resetChanges(await cursors.load()));
+      const records = await cursors.load();
+      const changes = new Map(resetChanges(records));
       const session = changes.get(TOPIC_ID)?.session ?? 1;
       // Store the start, because a replicator without cursors takes acknowledged entries for lost ones, or obeys `startAt`.
       for (const segment of layout.segments.values()) {
         const { segmentId } = segment;
+        const record = start === 'earliest' ? undefined : recordOf(segment, records);
+        const replicated = async () =>
+          replicatedUpTo(source, segmentId, record, await source.acknowledged(segmentId, { isStart: true }));
         const settled =
           start === 'latest'
             ? await source.lastPosition(segmentId)
-            : ((await source.acknowledged(segmentId, { isStart: true })) ??
-              (await source.retention.deletedUpTo(segmentId)));
+            : ((await replicated()) ?? (await source.retention.deletedUpTo(segmentId)));
         const drained = start === 'latest' && segment.state === 'sealed';
         changes.set(segmentId, { ...recordAfter(segment, settled), drained, session });
       }

@@ -10,7 +10,12 @@ import type { Clock } from '../../ports/index.js';
 import type { Activity, Replicator, ReplicatorEvent, ReplicatorStatus } from './types.js';
 
 /** The part of a replicator that a step back ends. */
-export type Run = Omit<Replicator, typeof Symbol.asyncIterator>;
+export interface Run extends Omit<Replicator, typeof Symbol.asyncIterator | 'hasDrained'> {
+  /** True if a sealed segment is fully replicated. Undefined if unknown. */
+  hasDrained(segmentId: number): boolean | undefined;
+  /** True if the source may also delete that segment. */
+  hasReleased(segmentId: number): boolean | undefined;
+}
 
 /** What the runs of a replicator share. */
 export interface RunHost {
@@ -130,6 +135,10 @@ export class RestartingReplicator implements Replicator {
   }
 
   hasDrained(segmentId: number): boolean | undefined {
+    return this.restarting === undefined ? this.run.hasReleased(segmentId) : undefined;
+  }
+
+  hasCopied(segmentId: number): boolean | undefined {
     return this.restarting === undefined ? this.run.hasDrained(segmentId) : undefined;
   }
 

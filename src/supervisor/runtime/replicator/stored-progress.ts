@@ -38,6 +38,12 @@ export class StoredProgress {
     return (await orUndefined(() => this.check(segments, layout, signal))) ?? [];
   }
 
+  /** The stored cursors, if they can show more progress than the subscription. */
+  async cursorsAhead(): Promise<ReadonlyMap<number, CursorRecord>> {
+    const { source, cursors } = this.ports;
+    return (source.needsLateAcknowledgements ? await orUndefined(() => cursors.load()) : undefined) ?? new Map();
+  }
+
   private async check(segments: readonly Segment[], layout: Layout, signal: AbortSignal): Promise<readonly Segment[]> {
     const { source, remote, cursors, clock } = this.ports;
     // A cursor is stored before its acknowledgement, so the cursors are loaded last.
@@ -48,6 +54,7 @@ export class StoredProgress {
     const ports = {
       ...{ source, remote, cursors, clock, records, remoteLayout },
       options: { codecs: {} },
+      loadUnwatched: () => cursors.load(),
       areCursorsOnRemote: cursors.isOnRemote === true,
       undoneSegments: new Set<string>(),
       sourceLayout: () => layout,

@@ -25,6 +25,7 @@ import {
   FirstNewSegment,
   layoutVerdict,
   mayBeRestored,
+  REPLICA_LAG_MS,
   type Rewinds,
   recordOf,
   replacedRemoteReport,
@@ -165,6 +166,7 @@ export class TopicReplicator implements Run {
       source,
       remote,
       cursors: this.ownership.cursors,
+      loadUnwatched: () => ports.cursors.load(),
       areCursorsOnRemote: ports.cursors.isOnRemote === true,
       schemas: ports.schemas ?? (remote.numbersSchemas ? MISSING_TRANSLATOR : undefined),
       slowPath,
@@ -175,6 +177,8 @@ export class TopicReplicator implements Run {
       clock,
       random: this.host.random,
       options,
+      // If a restore of the remote takes the cursors back, only a subscription that has kept up with them shows that.
+      maxReplicaLagMs: ports.cursors.isOnRemote ? 0 : (options.maxReplicaLagMs ?? REPLICA_LAG_MS),
       counters: this.shared.counters,
       chunkTurns: new Map(),
       trace: options.trace,
@@ -191,6 +195,10 @@ export class TopicReplicator implements Run {
       wentBack: (segmentId, rewinds) => this.run(segmentId, this.rewind(segmentId, rewinds)),
       notice: (segmentId, notice) => this.shared.emit({ segmentId, ...notice }),
       failed: (segmentId, error) => this.shared.emit({ type: 'failed', segmentId, error, willRetry: true }),
+      checked: (covered, beganAtMs) => {
+        if (this.hasFoundRestore) return;
+        for (const [segmentId, record] of covered) this.segments.get(segmentId)?.backlog.checked(record, beganAtMs);
+      },
       written: (segmentId, record) => {
         this.records.set(segmentId, record);
         if ((record.losses ?? record.stepBack) !== undefined) this.run(undefined, this.awaitAcceptance());
@@ -321,7 +329,9 @@ export class TopicReplicator implements Run {
       this.continues(source.cluster, this.sourceLayout, layout) ? this.status().segments : [];
     const wait = async (signal: AbortSignal) => {
       const confirmed = (segments: readonly Segment[], layout: Layout) => this.confirmed(segments, layout, signal);
-      await untilReplicated(source, segments, { clock: this.clock, signal }, confirmed);
+      await untilReplicated(source, segments, { clock: this.clock, signal }, confirmed, () =>
+        this.storedProgress.cursorsAhead(),
+      );
       const foundAtMs = () => this.status().losses?.at(-1)?.atMs;
       const knowsAllLosses = this.isStarted && source.claims === undefined;
       if (!knowsAllLosses || foundAtMs() !== undefined) await refuseOpenLosses(this.progressPorts, signal, foundAtMs);
@@ -386,6 +396,21 @@ export class TopicReplicator implements Run {
     return true;
   }
 
+  /** Only the checks of its descendants release a drained segment, so it must not lose them first. */
+  hasReleased(segmentId: number): boolean | undefined {
+    const isDrained = this.hasDrained(segmentId);
+    if (isDrained !== true || !this.source.needsLateAcknowledgements) return isDrained;
+    const lineage = new Set([segmentId]);
+    // The loop also visits the ancestors that it adds.
+    for (const id of lineage) {
+      const segment = this.sourceLayout?.segments.get(id);
+      if (segment === undefined) continue;
+      if (this.segments.get(id)?.backlog.keepsEntries ?? true) return false;
+      for (const parentId of segment.parentIds) lineage.add(parentId);
+    }
+    return true;
+  }
+
   hasDrained(segmentId: number): boolean | undefined {
     if (this.sourceLayout === undefined) return undefined;
     const segment = this.sourceLayout.segments.get(segmentId);
@@ -399,7 +424,8 @@ export class TopicReplicator implements Run {
   private async pollWindows(signal: AbortSignal): Promise<void> {
     for (;;) {
       await this.pacing.interval(POLL_MS.window, signal, undefined, IDLE_POLL_FACTOR);
-      for (const driver of this.segments.values()) driver.checker.poll(false);
+      // While entries are kept, these polls keep their pace, and would take each turn from those that also ask the source.
+      for (const driver of this.segments.values()) driver.checker.poll(driver.backlog.keepsEntries);
     }
   }
 

@@ -60,6 +60,13 @@ export interface ReplicatorOptions extends SegmentOptions {
    * processes share the segments, `latest` means the end of the topic once the cursors are loaded, not when `start` is called.
    */
   readonly startAt?: 'earliest' | 'latest';
+  /**
+   * How far a replica of the remote can lag, in milliseconds; default 60,000. The replicator acknowledges an entry only when the remote
+   * has had its copy for so long, and a check has then found the copy. With 0, it waits for neither. A broker on a storage has its
+   * own option of this name. The replicator acknowledges at once if the source has `claim`, as Pulsar does, or if the cursors
+   * have `isOnRemote`. Only the retention of the source then covers a failover.
+   */
+  readonly maxReplicaLagMs?: number;
   /** How often the replicator advances the pin, so that the remote can delete old entries, in milliseconds; default 5,000. */
   readonly pinDelayMs?: number;
   /**
@@ -162,8 +169,13 @@ export interface Replicator extends AsyncIterable<ReplicatorEvent> {
   proveRest?(): Promise<boolean>;
   /** Skips the held entry at `position`. Returns false, and changes nothing, if no entry is held at that position. */
   skip(segmentId: number, position: SourcePosition): boolean;
-  /** True if this remote does not need a sealed segment any more, because it is fully replicated. Undefined if unknown. */
+  /**
+   * True if this remote does not need a sealed segment any more: the segment is fully replicated, and its copies have outlasted
+   * `maxReplicaLagMs`. Undefined if unknown.
+   */
   hasDrained(segmentId: number): boolean | undefined;
+  /** @internal Like `hasDrained`, without the wait for `maxReplicaLagMs`. */
+  hasCopied?(segmentId: number): boolean | undefined;
 }
 
 export interface Activity {

@@ -33,6 +33,7 @@ import type { CursorRecord, CursorStore, RemoteTopicLayout } from '../../ports/i
 import { currentLayout } from '../current-layout.js';
 import type { SegmentEvidence } from './evidence.js';
 import { isForgotten } from './forgotten-sources.js';
+import { replicatedUpTo } from './kept-entries.js';
 import { Copies, type CopyPorts, type Inheritance, LAYOUT_WAIT_MS, ONE_ENTRY } from './lost-copies.js';
 import { hasNewerEntry } from './newer-entries.js';
 import { firstNameCopies, hidesLostCopy, withNextName } from './producer-names.js';
@@ -42,6 +43,8 @@ import { lastSurvivor } from './survivors.js';
 
 export interface CheckPorts extends CopyPorts {
   readonly cursors: CursorStore;
+  /** Loads the cursors. Unlike a load of `cursors`, it does not end the run if they have gone back in time. */
+  loadUnwatched(): Promise<ReadonlyMap<number, CursorRecord>>;
   readonly areCursorsOnRemote: boolean;
   sourceLayout(): Layout | undefined;
   /** The latest known cursors, by source segment. */
@@ -240,10 +243,27 @@ export class StepBackCheck {
     const record = this.evidence.addTo(this.record());
     const reached = this.evidence.lastRead?.position ?? readFromOf(record);
     const subscription = await source.acknowledged(segmentId, { isStart: true });
-    const acknowledged = (await sharedPosition(source, segmentId, record, subscription)) ?? subscription;
+    const acknowledged =
+      (await sharedPosition(source, segmentId, record, subscription)) ?? (await this.withKept(record, subscription));
     // A subscription that has passed the lost entry has passed new entries too.
     const hasPassedNew = hasReached(acknowledged, reached) || (await this.isNewerThanCursor(acknowledged));
     return { record, reached, acknowledged, hasPassedNew };
+  }
+
+  /**
+   * The entries after the subscription would count as new, and be copied twice. The cursor in the store can be from the same backup
+   * as the source, and then knows the kept entries of that time.
+   */
+  private async withKept(
+    record: CursorRecord,
+    subscription: SourcePosition | undefined,
+  ): Promise<SourcePosition | undefined> {
+    if (record.kept === undefined) return subscription;
+    const { source } = this.ports;
+    const { segmentId } = this.segment;
+    const stored = (await this.ports.loadUnwatched()).get(segmentId);
+    const known = await replicatedUpTo(source, segmentId, record, subscription);
+    return stored?.createdAtMs === record.createdAtMs ? replicatedUpTo(source, segmentId, stored, known) : known;
   }
 
   /**

@@ -3,7 +3,7 @@
 import { earliest, isAfter } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import type { SourceSegment } from '../../../modules/fit-checks/index.js';
-import { after, orAborted, orUndefined } from '../../../platform/index.js';
+import { after, orAborted, orUndefined, timeOfDay } from '../../../platform/index.js';
 import {
   type ContinuityFacts,
   firstCopies,
@@ -21,6 +21,8 @@ export interface CheckerContext extends CheckPorts {
   /** Ends the replication of a segment at once, stores the records, and begins a new run of the replicator. */
   wentBack(segmentId: number, rewinds: Rewinds): void;
   failed(segmentId: number | undefined, error: unknown): void;
+  /** A check that began at this time, in milliseconds since the epoch, has found all copies of these cursors. */
+  checked(cursors: ReadonlyMap<number, CursorRecord>, beganAtMs: number): void;
 }
 
 /** The least time between two polls of the remote, in milliseconds. A question to a remote that is read back opens readers. */
@@ -75,12 +77,17 @@ export class StepBackChecker {
     const askedAtMs = this.context.clock.now();
     const hasLayout = this.context.remoteLayout() !== undefined;
     if (!hasLayout && this.evidence.lastCopies.length > 0) throw new Error("the remote's layout is not known yet");
-    const covered = this.context.source.checked && this.isWorthStoring ? this.coveredCursors() : undefined;
+    const { source, clock } = this.context;
+    const beganAtMs = timeOfDay(clock);
+    const isNeeded = source.needsLateAcknowledgements || (source.checked !== undefined && this.isWorthStoring);
+    const covered = isNeeded ? this.coveredCursors() : undefined;
     this.act(await this.check.run(hasLayout, asksSource, isSent));
     if (!hasLayout) return;
     this.remoteAskedAtMs = askedAtMs;
     this.hasPassed = true;
-    if (covered !== undefined) void this.tellSource(covered, askedAtMs);
+    if (covered === undefined) return;
+    if (source.needsLateAcknowledgements) this.context.checked(covered, beganAtMs);
+    else void this.tellSource(covered, askedAtMs);
   }
 
   /** Most sealed segments drain at once, and the checks of their descendants then cover them all in one write. */

@@ -1,11 +1,12 @@
 /** Acknowledges the replicator's subscription on one source segment, and watches its position and its backlog. */
 
-import { comparePositions, hasReached, parseEntry, type SourcePosition } from '../../../modules/entry/index.js';
+import { comparePositions, hasReached, later, parseEntry, type SourcePosition } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { orUndefined, timeOfDay, within } from '../../../platform/index.js';
 import { BacklogAge, BEHIND_MS } from '../../core/health/index.js';
-import type { Evidence, SegmentReport } from '../../core/replication/index.js';
+import type { CursorRecord, Evidence, KeptEntries, SegmentReport } from '../../core/replication/index.js';
 import type { Clock, StoredEntry } from '../../ports/index.js';
+import { unreplicatedEntries } from '../restores/kept-entries.js';
 import type { Source } from '../source.js';
 
 /** The measured backlog of one source segment. */
@@ -42,6 +43,8 @@ export interface WatchedSegment {
   readonly ending: AbortSignal;
   /** True if the source acknowledges the markers of this segment itself. */
   readonly skipsMarkers: boolean;
+  /** Present if the acknowledgements wait for the replicas of the remote. */
+  readonly kept?: { readonly entries: KeptEntries; storedRecord(): CursorRecord } | undefined;
   report(): SegmentReport;
   /** The number of entries that were read, and that the cursor has passed. */
   passedEntries(): number;
@@ -66,7 +69,7 @@ export interface WatchedSegment {
 }
 
 export class BacklogWatch {
-  /** The number of unacknowledged entries, without those of shared cursor writes; undefined if unknown. */
+  /** The number of unacknowledged entries, without the kept ones and those of shared cursor writes; undefined if unknown. */
   entries: number | undefined;
   /** True if the segment is fully replicated, and the source does not keep any of its entries for this replicator. */
   isAcknowledged = false;
@@ -75,6 +78,11 @@ export class BacklogWatch {
   private query = 0;
   private answeredQuery = 0;
   private unacknowledged: SourcePosition | undefined;
+  /** True if the latest acknowledgement has failed. */
+  private isRefused = false;
+  private sentUpTo: SourcePosition | undefined;
+  /** The position that is acknowledged once no entry before it is kept any more. */
+  private delayed: SourcePosition | undefined;
   /** The end of the last gap that `passEmptyEnd` has looked at. */
   private passedUpTo: SourcePosition | undefined;
   /** The settled position at the previous backlog poll, used to detect whether replication makes progress. */
@@ -110,11 +118,22 @@ export class BacklogWatch {
     return this.resendsUpTo !== undefined;
   }
 
+  /** True while replicated entries stay unacknowledged, for a failover of the remote. */
+  get keepsEntries(): boolean {
+    return this.segment.kept?.entries.isEmpty === false;
+  }
+
+  /** Call this when a check has found all copies of a stored cursor of the segment. */
+  checked(record: CursorRecord, beganAtMs: number): void {
+    const hasReleased = this.segment.kept?.entries.checked(record, beganAtMs);
+    if (hasReleased && this.delayed !== undefined) void this.acknowledge(this.delayed);
+  }
+
   /** True if all entries are settled and acknowledged, and none was settled since the previous poll. */
   get isQuiet(): boolean {
     const { state, settled } = this.segment.report();
     if (state === 'drained') return this.isAcknowledged;
-    const isStill = settled === this.settledBefore;
+    const isStill = settled === this.settledBefore && !this.keepsEntries;
     return this.segment.isIdle() && this.entries === 0 && this.unacknowledged === undefined && isStill;
   }
 
@@ -164,20 +183,37 @@ export class BacklogWatch {
     this.isAbandoned = true;
   }
 
+  /** Acknowledges up to a position. The kept entries follow after the check that releases them. */
   async acknowledge(position: SourcePosition): Promise<void> {
+    const { kept } = this.segment;
+    if (kept === undefined) return this.send(position);
+    this.delayed = later(this.delayed, position);
+    const allowed = kept.entries.limit(position);
+    if (allowed === undefined || (this.keepsEntries && hasReached(this.sentUpTo, allowed))) return this.recount();
+    this.sentUpTo = allowed;
+    return this.send(allowed);
+  }
+
+  private async send(position: SourcePosition): Promise<void> {
     const { segment } = this;
     this.unacknowledged = position;
     try {
       const evidence = await segment.checkSource();
       if (this.isAbandoned) return;
       await this.source.acknowledge(segment.segmentId, position, evidence);
+      this.isRefused = false;
       segment.onAcknowledged();
       if (this.unacknowledged === position) this.unacknowledged = undefined;
     } catch (error) {
+      this.isRefused = true;
       // The backlog of a drained segment can be 0 first. Its claim is then released, which fails a call that is on its way.
       return segment.onAcknowledged(this.isAcknowledged ? undefined : { error });
     }
-    const isCaughtUp = this.unacknowledged === undefined && segment.report().unsettledEntries === 0;
+    await this.recount();
+  }
+
+  private async recount(): Promise<void> {
+    const isCaughtUp = this.unacknowledged === undefined && this.segment.report().unsettledEntries === 0;
     if (isCaughtUp && this.entries !== undefined && this.entries > 0) await this.count();
   }
 
@@ -188,11 +224,11 @@ export class BacklogWatch {
     // Skip the backlog query if replication of the segment has stopped. The query can make the source acknowledge markers beyond
     // the stored cursor, and the next replicator process would report that gap as lost entries.
     if (this.isAcknowledged || (this.segment.ending.aborted && !isFinal)) return;
-    if (this.unacknowledged !== undefined) await this.acknowledge(this.unacknowledged);
+    if (this.unacknowledged !== undefined) await this.send(this.unacknowledged);
     else if (this.segment.sharedEntries() > 0 && (await this.countFresh())) return;
     await this.count();
     await this.passEmptyEnd();
-    this.isAcknowledged = isFinal && this.entries === 0;
+    this.isAcknowledged = isFinal && this.entries === 0 && !this.isAcknowledgementDelayed;
     if (this.isAcknowledged) this.segment.onAcknowledged();
     await this.followSubscription();
     await this.peek();
@@ -213,11 +249,16 @@ export class BacklogWatch {
     if (last !== undefined && hasReached(segment.emptyUpTo(), last)) await this.acknowledge(last);
   }
 
+  /** The backlog leaves out the kept entries, so it can be 0 before the source has got their acknowledgement. */
+  private get isAcknowledgementDelayed(): boolean {
+    return this.segment.kept !== undefined && (this.keepsEntries || this.unacknowledged !== undefined);
+  }
+
   /** True if the source reports no backlog to a new request. */
   async isEmptyNow(): Promise<boolean> {
     const { query } = this;
     await this.refresh();
-    if (this.segment.sharedEntries() > 0) return false;
+    if (this.segment.sharedEntries() > 0 || this.keepsEntries) return false;
     return (
       this.isAcknowledged || (this.answeredQuery > query && this.entries === 0 && this.unacknowledged === undefined)
     );
@@ -248,7 +289,12 @@ export class BacklogWatch {
     const query = ++this.query;
     const askedAtMs = this.clock.now();
     try {
-      const unacknowledged = await this.source.backlog(this.segment.segmentId);
+      const { segmentId, kept } = this.segment;
+      const all = await this.source.backlog(segmentId);
+      // A source that refuses acknowledgements keeps entries for longer than it should, which must show.
+      const record = this.isRefused ? undefined : kept?.storedRecord();
+      const unacknowledged =
+        record === undefined ? all : await unreplicatedEntries(this.source, segmentId, record, all);
       const replicated = this.segment.sharedEntries() + (this.segment.leftEntries?.() ?? 0);
       const reported = Math.max(0, unacknowledged - replicated);
       if (query === this.query && this.isStillResending()) {

@@ -20,6 +20,7 @@ import {
 import { BEHIND_MS } from '../../core/health/index.js';
 import {
   isOnlyProgress,
+  KeptEntries,
   type MemoryBudget,
   type ReplicatorCounters,
   readFromOf,
@@ -66,6 +67,7 @@ export interface SegmentContext
   readonly counters: ReplicatorCounters;
   readonly chunkTurns: ChunkTurns;
   readonly random: Random;
+  readonly maxReplicaLagMs: number;
   /** Receives a text trace of each segment's state machine, line by line. Tests can replay the trace. */
   readonly trace: ((segmentId: number, line: string) => void) | undefined;
   /** The sessions with which this run fences its own segments after a restore. A new run follows them. */
@@ -128,6 +130,7 @@ export class SegmentDriver {
   private readonly timer: Timer;
   private readonly producers: SegmentProducers;
   readonly backlog: BacklogWatch;
+  private readonly kept: KeptEntries | undefined;
   /** True once the cursor was compared with the subscription, which shows the entries that must be sent again. */
   knowsStart = false;
   readonly searches: SegmentSearches;
@@ -194,10 +197,13 @@ export class SegmentDriver {
       },
       context.link && { link: context.link, isUpToDate: () => (this.status().lagMs ?? 0) <= BEHIND_MS },
     );
+    const lagMs = source.needsLateAcknowledgements ? context.maxReplicaLagMs : 0;
+    this.kept = lagMs === 0 ? undefined : new KeptEntries(record, lagMs);
     this.backlog = new BacklogWatch(source, clock, {
       segmentId: segment.segmentId,
       ending: this.ending.signal,
       skipsMarkers: segment.legacy && source.markers.watchMarkers !== undefined,
+      kept: this.kept && { entries: this.kept, storedRecord: () => this.latestRecord },
       report: () => this.machine.report(),
       passedEntries: () => this.machine.passedEntries,
       sharedEntries: () => this.machine.sharing.entries,
@@ -433,6 +439,7 @@ export class SegmentDriver {
       const lost = lastLostIn(event, record);
       const isLastCopied = lost !== undefined && (await wasCopied(context, segment, record, lost, signal));
       if (this.first.isFirst) await this.first.begin(resendsUpTo !== undefined);
+      if (event.isRebuilt) this.kept?.restart();
       if (skipsTo !== undefined) this.checker.evidence.skipped(skipsTo);
       if (resendsUpTo !== undefined) this.backlog.resend(resendsUpTo);
       this.knowsStart = true;
@@ -587,7 +594,14 @@ export class SegmentDriver {
 
   private completed(record: CursorRecord): CursorRecord {
     const withEvidence = this.checker.evidence.addTo(this.first.addTo(record));
-    return this.withCatchUp(withOpenClearing(withEvidence, this.clearedUpTo));
+    return this.withKept(this.withCatchUp(withOpenClearing(withEvidence, this.clearedUpTo)));
+  }
+
+  private withKept(record: CursorRecord): CursorRecord {
+    const { source, clock } = this.context;
+    if (!source.needsLateAcknowledgements) return record;
+    const nowMs = Math.ceil(timeOfDay(clock));
+    return this.kept?.addTo(record, this.machine.passedEntries, nowMs) ?? { ...record, kept: [] };
   }
 
   /** With notes, this time decides whether a gap is reported. An empty window does not prove that no backlog waits. */

@@ -211,7 +211,9 @@ export class ReplicatedTopic implements TopicControl {
 
   private leaderOf(cluster: SupervisedCluster): LayoutLeader {
     const listener = {
-      hasDrained: (peer: string, segmentId: number) => this.hasDrained(cluster.name, peer, segmentId),
+      hasDrained: (peer: string, segmentId: number) =>
+        !this.isReplicated(cluster.name, peer) ||
+        this.direction(cluster.name, peer)?.replicator?.hasCopied?.(segmentId),
       onRecreated: () => this.recreated(cluster.name, undefined),
       onIdle: () => void this.leaders.delete(cluster.name),
     };
@@ -233,8 +235,11 @@ export class ReplicatedTopic implements TopicControl {
 
   /** True if `to` does not need a sealed segment of `from`. Undefined if this is unknown, because no replicator runs here. */
   private hasDrained(from: string, to: string, segmentId: number): boolean | undefined {
-    const isReplicated = this.settings.directions.some(([a, b]) => a === from && b === to);
-    return !isReplicated || this.direction(from, to)?.replicator?.hasDrained(segmentId);
+    return !this.isReplicated(from, to) || this.direction(from, to)?.replicator?.hasDrained(segmentId);
+  }
+
+  private isReplicated(from: string, to: string): boolean {
+    return this.settings.directions.some(([a, b]) => a === from && b === to);
   }
 
   async prune(pruner: Pruner): Promise<void> {

@@ -7,7 +7,8 @@ import { formatSourcePosition } from '../../../modules/entry/index.js';
 import { messageOf } from '../../../modules/errors.js';
 import { orAborted, sleepOrAbort, within, withTimeLimit } from '../../../platform/index.js';
 import type { Condition } from '../../core/health/index.js';
-import type { SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
+import type { CursorRecord, SupervisedCluster, SupervisedTopic } from '../../ports/index.js';
+import { replicatedUpTo, withoutKept } from '../restores/kept-entries.js';
 import { withCapabilities } from '../source.js';
 import type { Context } from './context.js';
 import type { Direction } from './direction.js';
@@ -189,12 +190,19 @@ async function waitingOn(
   // Do not use the source then, because that may create the subscription.
   if (backlogs.size === 0)
     return { cause: `no leader of ${from} has begun to replicate the topic to ${to}`, marks: ['unsubscribed'] };
-  const late = [...backlogs].filter(([segmentId, entries]) => entries > 0 && !direction?.isPausedHere(segmentId));
+  const isLate = ([segmentId, entries]: readonly [number, number]) =>
+    entries > 0 && !direction?.isPausedHere(segmentId);
+  if (![...backlogs].some(isLate)) return undefined;
+  const source = withCapabilities(ports.source(to));
+  const records =
+    (source.needsLateAcknowledgements ? await ports.cursors?.(to).load() : undefined) ??
+    new Map<number, CursorRecord>();
+  const late = [...(await withoutKept(backlogs, records, () => source))].filter(isLate);
   if (late.length === 0) return undefined;
   // The size of a backlog shows no progress, because producers can add entries as fast as the leader sends them.
-  const source = withCapabilities(ports.source(to));
   const marks = late.map(async ([segmentId]) => {
-    const position = await source.acknowledged(segmentId);
+    const acknowledged = await source.acknowledged(segmentId);
+    const position = await replicatedUpTo(source, segmentId, records.get(segmentId), acknowledged);
     return `${segmentId} ${position && formatSourcePosition(position)}`;
   });
   const backlog = late.reduce((sum, [, entries]) => sum + entries, 0);

@@ -84,6 +84,12 @@ async function untilOthersReplicated(ports: ProgressPorts, signal: AbortSignal):
   const { source, clock } = ports;
   const progress = new StoredProgress(ports);
   const confirmed = (segments: readonly Segment[], layout: Layout) => progress.confirmed(segments, layout, signal);
-  await untilReplicated(source, () => [], { clock, signal }, confirmed);
+  await untilReplicated(
+    source,
+    () => [],
+    { clock, signal },
+    confirmed,
+    () => progress.cursorsAhead(),
+  );
   await refuseOpenLosses(ports, signal);
 }

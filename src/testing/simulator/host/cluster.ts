@@ -32,7 +32,13 @@ import { servedCopies, servedCursors, servedLayoutHost, servedSource } from './p
 import { type Caller, type HostServer, overNetwork } from './server.js';
 
 /** Cursors are stored late, so that most crashes lose progress, and copies are sent again. */
-const REPLICATOR = { maxReadEntries: 3, cursorDelayMs: 300, retryInitialMs: 10, retryMaxMs: 1_000 };
+const REPLICATOR = {
+  maxReadEntries: 3,
+  cursorDelayMs: 300,
+  retryInitialMs: 10,
+  retryMaxMs: 1_000,
+  maxReplicaLagMs: 2_000,
+};
 const CONTROLLER = { retryInitialMs: 20, retryMaxMs: 200, retryDelayMs: 50 };
 const CAPS = { maxSegments: 64, maxEntryBucketsPerSegment: 64 };
 

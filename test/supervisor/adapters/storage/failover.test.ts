@@ -1,6 +1,8 @@
 /** One cluster of two brokers on storages is restored, or fails over, while the source prunes. */
 import { memoryStorage } from 'isthmus/adapters/memory';
+import type { Broker } from 'isthmus/adapters/storage';
 import { describe, expect, it } from 'vitest';
+import { requiredOf } from '../../../support/required-members.js';
 import { brokerOn, numbered, upTo } from '../../../support/storage.js';
 import { restoreStage } from './restore-stage.js';
 
@@ -51,6 +53,28 @@ describe('prune', () => {
     await stage.advance(200);
     await stage.prune();
     expect(await stage.stored('east')).toEqual([]);
+  });
+
+  it('keeps entries for a failover, and then deletes them, if a wrapper of the source has only its required members', async () => {
+    const wrap = (broker: Broker): Broker => ({
+      ...broker,
+      openTopic(name) {
+        const topic = broker.openTopic(name);
+        return { ...topic, source: (to) => requiredOf(topic.source(to)) };
+      },
+    });
+    const stage = await restoreStage({ wrap });
+    const failOver = stage.backUp('west');
+    await stage.send(10);
+    await stage.east.split(0);
+    await stage.send(10);
+    await stage.advance(5);
+    await stage.prune();
+    await failOver();
+    await stage.advance(200);
+    await stage.prune();
+    expect([await stage.stored('west'), await stage.stored('east')]).toEqual([upTo(20), []]);
+    expect((await stage.east.loadLayout()).segments.has(0)).toBe(false);
   });
 
   it('keeps at most 90 seconds of a busy topic', async () => {

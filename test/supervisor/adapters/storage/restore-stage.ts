@@ -1,7 +1,7 @@
 /** Two brokers with default options on storages that can be restored, and one supervisor on a virtual clock. */
 import { type BrokerStorage, createSupervisor, type StorageChange, type SupervisorOptions } from 'isthmus';
 import { memoryStorage } from 'isthmus/adapters/memory';
-import { type BrokerOptions, openBroker } from 'isthmus/adapters/storage';
+import { type Broker, type BrokerOptions, openBroker } from 'isthmus/adapters/storage';
 import { drain, numbered, upTo } from '../../../support/storage.js';
 import { virtualTime } from '../../runtime/supervisor/stage.js';
 
@@ -44,6 +44,8 @@ export interface StageOptions {
   readonly segments?: number;
   readonly broker?: Partial<BrokerOptions>;
   readonly supervisor?: Partial<SupervisorOptions>;
+  /** Changes the broker of east, as the supervisor gets it. */
+  readonly wrap?: (broker: Broker) => Broker;
   readonly versions?: Readonly<Record<Side, Version>>;
 }
 
@@ -62,7 +64,11 @@ export async function restoreStage({ segments = 1, broker, supervisor: options, 
     const clusters = [await brokerOf('east', 'west'), await brokerOf('west', 'east')] as const;
     const east = await clusters[0].createTopic('orders', { segments });
     const west = await clusters[1].createTopic('orders', { segments });
-    const ports = { clusters, clock, random: { next: () => 0.01 } };
+    const ports = {
+      clusters: [given.wrap?.(clusters[0]) ?? clusters[0], clusters[1]],
+      clock,
+      random: { next: () => 0.01 },
+    };
     const supervisor = versions.east.createSupervisor(ports, { topics: { orders: {} }, ...options });
     // Without a reader of its events, the supervisor would log the problems.
     void (async () => {

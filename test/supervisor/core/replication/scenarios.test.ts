@@ -102,7 +102,7 @@ describe('the trace of a live replicator', () => {
           cursors: a.cursors('b'),
           clock: new HandClock(START_MS),
         },
-        { codecs, cursorDelayMs: 0, trace: (_segmentId, line) => lines.push(line) },
+        { codecs, maxReplicaLagMs: 0, cursorDelayMs: 0, trace: (_segmentId, line) => lines.push(line) },
       );
       append('2.7', 'c.7');
       append('2.8');

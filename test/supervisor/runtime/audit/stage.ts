@@ -74,7 +74,7 @@ export class Stage {
     const { holds: _, ...remote } = b.remote('a', { dedup: this.options.dedup ?? 'window' });
     const ports = { source: a.source('b'), remote, cursors, clock, random: { next: () => 0.5 } };
     this.process = process;
-    this.replicator = createReplicator(ports, { codecs, stopTimeoutMs: 100, ...options });
+    this.replicator = createReplicator(ports, { codecs, maxReplicaLagMs: 0, stopTimeoutMs: 100, ...options });
     this.replicator.start();
   }
 

@@ -49,7 +49,7 @@ async function world() {
   };
   const start = (retryInitialMs = 1) => {
     // The pin rests, so that only the replicator's own sends move its checkpoints.
-    const options = { codecs, retryInitialMs, cursorDelayMs: 1, pinDelayMs: 3_600_000 };
+    const options = { codecs, maxReplicaLagMs: 0, retryInitialMs, cursorDelayMs: 1, pinDelayMs: 3_600_000 };
     const { load, write } = a.cursors('b');
     const isRefused = (changes: ReadonlyMap<number, unknown>) =>
       faults.writesOnlyFirstCursor && (changes.has(1) || changes.has(2));

@@ -47,7 +47,7 @@ const running: Replicator[] = [];
 function replicate(a: MemoryTopic, remote: RemoteTopic, options: Partial<ReplicatorOptions> = {}): Replicator {
   const replicator = createReplicator(
     { source: a.source('b'), remote, cursors: a.cursors('b') },
-    { codecs, retryInitialMs: 1, cursorDelayMs: 1, pinDelayMs: 1, ...options },
+    { codecs, maxReplicaLagMs: 0, retryInitialMs: 1, cursorDelayMs: 1, pinDelayMs: 1, ...options },
   );
   running.push(replicator);
   replicator.start();
@@ -180,7 +180,7 @@ describe('R15 (read-back): the pin on the remote', () => {
     const cursors = a.cursors('b');
     const first = createReplicator(
       { source: a.source('b'), remote, cursors: { load: cursors.load, write: writesOf(cursors.write, 3) } },
-      { codecs, cursorDelayMs: 0, pinDelayMs: 1 },
+      { codecs, maxReplicaLagMs: 0, cursorDelayMs: 0, pinDelayMs: 1 },
     );
     running.push(first);
     first.start();

@@ -58,7 +58,15 @@ function world() {
     topic.append(segmentId, encodeMessage(Buffer.from(String(topic === a ? seen.written++ : -1)), { outer }));
   };
   const start = (more: Partial<ReplicatorOptions> = {}) => {
-    const options = { codecs, retryInitialMs: 1, retryMaxMs: 5, cursorDelayMs: 1, pinDelayMs: 1, ...more };
+    const options = {
+      codecs,
+      maxReplicaLagMs: 0,
+      retryInitialMs: 1,
+      retryMaxMs: 5,
+      cursorDelayMs: 1,
+      pinDelayMs: 1,
+      ...more,
+    };
     const replicator = createReplicator({ source: a.source('b'), remote, cursors: a.cursors('b') }, options);
     running.push(replicator);
     replicator.start();

@@ -32,7 +32,7 @@ const running: Replicator[] = [];
 function replicate(a: MemoryTopic, remote: RemoteTopic, source = a.source('b')): Replicator {
   const replicator = createReplicator(
     { source, remote, cursors: a.cursors('b') },
-    { codecs, retryInitialMs: 1, cursorDelayMs: 1, stopTimeoutMs: 50 },
+    { codecs, maxReplicaLagMs: 0, retryInitialMs: 1, cursorDelayMs: 1, stopTimeoutMs: 50 },
   );
   running.push(replicator);
   replicator.start();

@@ -26,7 +26,7 @@ const running: Replicator[] = [];
 function replicate(a: MemoryTopic, remote: RemoteTopic, clock: HandClock): Replicator {
   const replicator = createReplicator(
     { source: a.source('b'), remote, cursors: a.cursors('b'), clock },
-    { codecs, ttlMs: TTL_MS, windowBytes: 100_000, retryInitialMs: 1, cursorDelayMs: 0 },
+    { codecs, maxReplicaLagMs: 0, ttlMs: TTL_MS, windowBytes: 100_000, retryInitialMs: 1, cursorDelayMs: 0 },
   );
   running.push(replicator);
   replicator.start();

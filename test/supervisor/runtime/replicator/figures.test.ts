@@ -33,10 +33,15 @@ function produce(topic: MemoryTopic, count: number, replicatedFrom?: string): vo
 }
 
 const running: Replicator[] = [];
-function replicate(a: MemoryTopic, remote: RemoteTopic, ports: Partial<ReplicatorPorts> = {}): Replicator {
+function replicate(
+  a: MemoryTopic,
+  remote: RemoteTopic,
+  ports: Partial<ReplicatorPorts> = {},
+  maxReplicaLagMs = 60_000,
+): Replicator {
   const replicator = createReplicator(
     { source: a.source('b'), remote, cursors: a.cursors('b'), clock, ...ports },
-    { codecs, cursorDelayMs: 0, retryInitialMs: 1 },
+    { codecs, maxReplicaLagMs, cursorDelayMs: 0, retryInitialMs: 1 },
   );
   running.push(replicator);
   replicator.start();
@@ -145,7 +150,7 @@ it('the lag is unknown while the backlog stays, although all entries seem to be 
   const [a, b] = pair();
   produce(a, 3);
   const source = { ...a.source('b'), acknowledge: () => Promise.reject(new Error('refused')) };
-  const replicator = replicate(a, b.remote('a'), { source });
+  const replicator = replicate(a, b.remote('a'), { source }, 0);
   await passMinute();
   expect(replicator.status().segments[0]).toMatchObject({
     backlog: 3,

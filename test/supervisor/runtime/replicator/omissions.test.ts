@@ -30,7 +30,7 @@ async function replicateOneMore(
 ) {
   const cursors = from.cursors(to.cluster);
   const ports = { source: from.source(to.cluster), remote: to.remote(from.cluster, { dedup }), cursors };
-  const replicator = createReplicator(ports, { codecs, cursorDelayMs: 1, ...options });
+  const replicator = createReplicator(ports, { codecs, maxReplicaLagMs: 0, cursorDelayMs: 1, ...options });
   replicator.start();
   await until(() => replicator.status().segments.length > 0);
   write(from);
@@ -150,7 +150,7 @@ it('the cursor of segment 0 stays when that segment is pruned, because it has th
   a.change((layout) => splitSegment(splitSegment(layout, 0, { nowMs: 0 }), 1, { nowMs: 2 }));
   const cursors = a.cursors('b');
   const source = a.source('b');
-  const replicator = createReplicator({ source, remote: b.remote('a'), cursors }, { codecs });
+  const replicator = createReplicator({ source, remote: b.remote('a'), cursors }, { codecs, maxReplicaLagMs: 0 });
   replicator.start();
   await until(async () => [0, 1].every((id) => replicator.hasDrained(id)) && (await cursors.load()).has(2));
   a.change((layout) => pruneSegment(pruneSegment(layout, 0), 1));

@@ -40,7 +40,7 @@ function world(layout: Layout = createLayout({ partitions: 5, nowMs: 1 }), dedup
   const start = (more: Partial<EntrySource> = {}, store = cursors) => {
     const source = { ...host.source, segmentHash: byKeyBytes((key) => partitionOf(key, 5)), ...more };
     const ports = { source, remote: west.remote('east', { dedup }), cursors: store, clock };
-    const replicator = createReplicator(ports, { codecs: {}, stopTimeoutMs: 100 });
+    const replicator = createReplicator(ports, { codecs: {}, maxReplicaLagMs: 0, stopTimeoutMs: 100 });
     onTestFinished(() => void replicator.stop());
     replicator.start();
     return replicator;

@@ -86,7 +86,7 @@ const running: Replicator[] = [];
 function replicate(from: MemoryTopic, to: MemoryTopic, remote: RemoteTopic = to.remote(from.cluster)): Replicator {
   const replicator = createReplicator(
     { source: from.source(to.cluster), remote, cursors: from.cursors(to.cluster) },
-    { codecs, retryInitialMs: 1, maxReadEntries: 7, cursorDelayMs: 1, backlogDelayMs: 20 },
+    { codecs, maxReplicaLagMs: 0, retryInitialMs: 1, maxReadEntries: 7, cursorDelayMs: 1, backlogDelayMs: 20 },
   );
   running.push(replicator);
   replicator.start();
@@ -202,7 +202,7 @@ describe('changes during replication', () => {
     produce(a, 0, 300);
     // Reuse the deleted topic's cursor store, as happens when a topic is recreated under the same name.
     const ports = { source: a.source('b'), remote: b.remote('a'), cursors: old.cursors('b') };
-    const second = createReplicator(ports, { codecs, cursorDelayMs: 1 });
+    const second = createReplicator(ports, { codecs, maxReplicaLagMs: 0, cursorDelayMs: 1 });
     running.push(second);
     second.start();
     await until(drained(a, b));
@@ -311,7 +311,7 @@ it.each([
     const clock: Clock = { ...systemClock, sleep: (ms, signal) => systemClock.sleep(Math.min(ms, 2), signal) };
     const replicator = createReplicator(
       { source: failing(a.source('b')), remote: b.remote('a'), cursors: failing(a.cursors('b')), clock },
-      { codecs, retryInitialMs: 1, cursorDelayMs: 1 },
+      { codecs, maxReplicaLagMs: 0, retryInitialMs: 1, cursorDelayMs: 1 },
     );
     running.push(replicator);
     const events: ReplicatorEvent[] = [];

@@ -67,6 +67,7 @@ describe.each(['required', 'all'])('a source with %s members', (members) => {
   ])('has deleted %i entries, so a restored destination gets %j, and a %s loss', async (deleted, copies, certainty) => {
     const stage = new RestoreStage();
     const restore = await backedUp(stage, 'remote', members === 'all' ? () => stage.start() : start);
+    await stage.settle();
     stage.source.trim(0, at(deleted - 1));
     restore();
     await stage.settle();
@@ -102,6 +103,7 @@ it.each(['window', 'readBack'] as const)(
 it.each([2, 3])('entries up to 0:%i that are deleted just before they are sent again are reported', async (last) => {
   const stage = new RestoreStage();
   const restore = await backedUp(stage, 'remote');
+  await stage.settle();
   await stage.stop();
   restore();
   let isFoundKept = false;
@@ -159,6 +161,7 @@ it('a source that serves one read at a time is told to implement `holds`, and wo
   const { holds } = withCapabilities(stage.source.source('b')).history;
   start(stage, (source) => ({ ...oneReadAtATime(source), holds }));
   await stage.write(HIGH);
+  await stage.settle();
   expect([stage.copies, stage.source.backlog(0, 'b')]).toEqual([[0, 1], 0]);
 });
 

@@ -151,6 +151,7 @@ it('copies that the remote has lost and the source has deleted are a critical pr
   const { a, b, cursors, start, prepare, write, pass, copies, clock } = world('window', 'a');
   const replicator = start();
   const restore = await prepare(b);
+  await pass(150_000);
   a.trim(0, { ledgerId: 0n, entryId: 39n });
   restore();
   write(70, 1);

@@ -92,6 +92,7 @@ it('a deleted barrier is reported as lost if the remote is created again', async
   stage.source.append(0, encodeMessage(new Uint8Array(), { outer }));
   stage.start();
   await stage.write(LOW);
+  await stage.settle();
   await stage.stop();
   expect(stage.source.trim(0, { ledgerId: 0n, entryId: 0n })).toBe(1);
   const created = new MemoryTopic({ cluster: 'b', layout: createLayout({ segments: 1, nowMs: 2 }) });

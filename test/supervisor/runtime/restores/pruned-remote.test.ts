@@ -256,6 +256,7 @@ it('lost copies of a pruned segment that the source has deleted are reported as 
   await made.replicate(0);
   const restore = made.backUp();
   await made.replicate(0, 0);
+  await made.pass(150_000);
   made.a.trim(0, { ledgerId: 0n, entryId: 1n });
   restore();
   made.split(0);

@@ -47,7 +47,7 @@ it('moving a subscription to another cluster counts the unconsumed messages, and
   const replicate = (from: MemoryTopic, to: MemoryTopic) => {
     const cursors = from.cursors(to.cluster);
     const ports = { source: from.source(to.cluster), remote: to.remote(from.cluster), cursors };
-    const replicator = createReplicator(ports, { codecs, retryInitialMs: 1, cursorDelayMs: 1 });
+    const replicator = createReplicator(ports, { codecs, maxReplicaLagMs: 0, retryInitialMs: 1, cursorDelayMs: 1 });
     replicator.start();
     const arrived = async () => {
       await until(() => [...from.layout.segments.keys()].every((id) => from.backlog(id, to.cluster) === 0));

@@ -445,7 +445,9 @@ describe('layouts', () => {
     findings = [];
     await advance(5_000);
     await supervisor.prune();
-    expect(answers).toEqual([false, true]);
+    await advance(80_000);
+    await supervisor.prune();
+    expect(answers).toEqual([false, false, true]);
   });
 });
 

@@ -15,7 +15,10 @@ function printedLines(): string[] {
 
 function unread(clusters: readonly SupervisedCluster[]) {
   const { timeline, clock } = virtualTime();
-  const supervisor = createSupervisor({ clusters, clock }, { codecs: {}, ...ONE_WAY });
+  const supervisor = createSupervisor(
+    { clusters, clock },
+    { codecs: {}, replicator: { maxReplicaLagMs: 0 }, ...ONE_WAY },
+  );
   supervisor.start();
   return { supervisor, advance: (ms: number) => timeline.advance(ms) };
 }
@@ -61,7 +64,7 @@ it('a supervisor without a reader prints a loss once, and its end', async () => 
 
 it('a supervisor with a reader prints nothing', async () => {
   const [a, b, lines] = [new TestCluster('a'), new TestCluster('b'), printedLines()];
-  const process = supervise([a.ports(), b.ports()], ONE_WAY);
+  const process = supervise([a.ports(), b.ports()], { ...ONE_WAY, replicator: { maxReplicaLagMs: 0 } });
   await failOver(a, b, process);
   await process.advance(120_000);
   await Promise.all([process.supervisor.stop(), process.advance()]);
@@ -74,7 +77,7 @@ it('a replicator without a reader prints a restore and its loss', async () => {
   const { timeline, clock } = virtualTime();
   const [east, west] = [a.topic('orders'), b.topic('orders')];
   const ports = { source: east.source('b'), remote: west.remote('a'), cursors: east.cursors('b'), clock };
-  createReplicator(ports, { codecs: {} }).start();
+  createReplicator(ports, { codecs: {}, maxReplicaLagMs: 0 }).start();
   await failOver(a, b, { advance: (ms: number) => timeline.advance(ms) } as Process);
   await timeline.advance(120_000);
   expect(lines).toEqual([

@@ -18,10 +18,16 @@ const HEAL_MS = 120_000;
 /** The processes of an idle topic may take this long to see that a loss is accepted. */
 const ACCEPT_MS = 420_000;
 
-export async function simulateHealth({ seeds, steps = 18, onTrace }: SupervisionOptions): Promise<SupervisionReport> {
+interface HealthOptions extends SupervisionOptions {
+  /** Default 0. */
+  readonly maxReplicaLagMs?: number;
+}
+
+export async function simulateHealth(options: HealthOptions): Promise<SupervisionReport> {
+  const { seeds, steps = 18, onTrace, maxReplicaLagMs } = options;
   const counts = new Map<string, number>();
   for (const seed of seeds) {
-    const world = new HealthWorld(seed, seed % 2 === 1, onTrace);
+    const world = new HealthWorld(seed, seed % 2 === 1, onTrace, maxReplicaLagMs);
     try {
       await simulate(world, steps, seededRandom(seed + 1));
     } catch (error) {

@@ -61,6 +61,7 @@ export class HealthWorld implements Stage, Clusters {
     /** True if several processes share the segments. */
     readonly isShared: boolean,
     private readonly onTrace?: (line: string) => void,
+    private readonly maxReplicaLagMs = 0,
   ) {
     this.random = seededRandom(seed);
   }
@@ -71,10 +72,11 @@ export class HealthWorld implements Stage, Clusters {
   }
 
   start(): HealthProcess {
+    const { maxReplicaLagMs } = this;
     const agent = new Agent(this, this.nextProcessId++);
     const supervisor = createSupervisor(
       { clusters: clustersOf(this, agent), clock: agent.clock, random: { next: this.random } },
-      { topics: { [TOPIC]: { directions: [['east', 'west']] } }, codecs: {} },
+      { topics: { [TOPIC]: { directions: [['east', 'west']] } }, codecs: {}, replicator: { maxReplicaLagMs } },
     );
     const process = { agent, supervisor, startedAtMs: this.clock.nowMs };
     this.all.push(process);

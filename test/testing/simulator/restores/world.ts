@@ -142,6 +142,7 @@ export class RestoreWorld implements ProcessHost {
   /** Starts processes until the configured number runs. */
   begin(): void {
     const { processes, remotes: dedup, failStop } = this.schedule;
+    const { maxReplicaLagMs = 0 } = this.settings;
     const [a, b] = this.topics;
     while (this.workers.length < processes) {
       const process = new Process(this, ++this.processes);
@@ -154,7 +155,7 @@ export class RestoreWorld implements ProcessHost {
           clock: process.clock,
           random: { next: this.random },
         },
-        { ...OPTIONS, ...PERIODS, chunkExpiryMs: CHUNK_EXPIRY_MS, codecs: this.codecs },
+        { ...OPTIONS, ...PERIODS, chunkExpiryMs: CHUNK_EXPIRY_MS, maxReplicaLagMs, codecs: this.codecs },
       );
       this.workers.push({ process, replicator });
       void this.watch(process, replicator);

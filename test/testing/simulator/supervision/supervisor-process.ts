@@ -25,7 +25,7 @@ export class SupervisorProcess {
         ...settings,
         codecs: {},
         sleepAfterMs: stage.sleeps ? 500 : undefined,
-        replicator: { drainDelayMs: 3_000, backlogDelayMs: 20_000 },
+        replicator: { drainDelayMs: 3_000, backlogDelayMs: 20_000, maxReplicaLagMs: 0 },
       },
     );
     this.supervisor.start();

@@ -64,7 +64,7 @@ export class SimulatedDirection {
         cursors: { load: async () => new Map(cursors), write },
         ...timing,
       },
-      { codecs: {}, cursorDelayMs: 500, backlogDelayMs: 60_000 },
+      { codecs: {}, cursorDelayMs: 500, backlogDelayMs: 60_000, maxReplicaLagMs: 0 },
     );
     replicator.start();
     return replicator;

@@ -60,6 +60,8 @@ export interface SimulationSchedule {
 export interface SimulationSettings {
   /** The codecs with which producers compress; default none. */
   readonly codecs?: Codecs;
+  /** Only for the scenario `restore`. Default 0, so that the source can delete entries soon, and lose them. */
+  readonly maxReplicaLagMs?: number;
   /** Called with one line of text for each event. */
   readonly onTrace?: (line: string) => void;
 }

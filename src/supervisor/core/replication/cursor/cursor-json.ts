@@ -17,6 +17,7 @@ import {
 import type {
   CopyRun,
   CursorRecord,
+  KeptRange,
   Numbering,
   OwedEntries,
   RemoteSegmentId,
@@ -94,6 +95,11 @@ const CURSOR = versioned(
     lastRead: PROGRESS.lastRead,
     noted: PROGRESS.noted,
     leftEntry: optional(position),
+    kept: optional(
+      list(
+        record<KeptRange>({ upTo: position, sinceMs: integer, entries: integer, lastRead: optional(record(evidence)) }),
+      ),
+    ),
     beganAtMs: optional(integer),
     range: optional(range),
     lastCopies: PROGRESS.lastCopies,

@@ -76,6 +76,17 @@ export interface Numbering {
   readonly sequenceId: number;
 }
 
+/** Replicated entries that are acknowledged late, because the remote could lose their copies in a failover. @internal */
+export interface KeptRange {
+  /** The range begins after the range before it. */
+  readonly upTo: SourcePosition;
+  /** The remote has had the copies since this time, in milliseconds since the epoch. */
+  readonly sinceMs: number;
+  readonly entries: number;
+  /** The last entry that had been read at that time. While the source has it, no restore has removed the range. */
+  readonly lastRead?: Evidence | undefined;
+}
+
 /** How far one source segment is replicated to one remote cluster. A `CursorStore` keeps one for each source segment. */
 export interface CursorRecord {
   /** The fencing token: it increases whenever a process takes over the segment. The store rejects writes with a lower value. */
@@ -171,6 +182,11 @@ export interface CursorRecord {
    * leaves the field out, a cleared backlog may go unnoticed. @internal
    */
   readonly leftEntry?: SourcePosition;
+  /**
+   * Present if the replicator keeps the entries for a failover of the remote, see `KeptEntries`. The oldest range is first. If a store leaves the field
+   * out, a restart acknowledges all replicated entries at once. @internal
+   */
+  readonly kept?: readonly KeptRange[];
   /** See `copyRunOf`. A store may leave the field out. @internal */
   readonly copyRun?: CopyRun;
   /** See `owedIn`. If a store leaves the field out, the audit can miss that the source has deleted entries. @internal */
