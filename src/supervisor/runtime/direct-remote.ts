@@ -85,7 +85,13 @@ function remoteTopic(cluster: string, from: string, copies: CopyStore, { turns, 
     async *layouts(signal) {
       for await (const layout of copies.layouts(signal)) {
         known = layout;
-        yield { cluster, epoch: layout.epoch, active: layout.active, segments: layout.segments };
+        yield {
+          cluster,
+          epoch: layout.epoch,
+          active: layout.active,
+          segments: layout.segments,
+          properties: layout.properties,
+        };
       }
     },
     async open(source, segmentId, onResult) {

@@ -136,7 +136,13 @@ export function remoteTopicOn(shared: SharedCalls, options: Omit<HttpRemoteTopic
           if (text === last) continue;
           last = text;
           known = parseLayout(answer.result);
-          yield { cluster, epoch: known.epoch, active: known.active, segments: known.segments };
+          yield {
+            cluster,
+            epoch: known.epoch,
+            active: known.active,
+            segments: known.segments,
+            properties: known.properties,
+          };
         }
       } catch (error) {
         if (!signal.aborted)

@@ -58,7 +58,13 @@ export function remoteTopic(topic: TopicStore, from: string): RemoteTopic {
     async *layouts(signal) {
       for await (const layout of topic.layouts(signal)) {
         known = layout;
-        yield { cluster, epoch: layout.epoch, active: layout.active, segments: layout.segments };
+        yield {
+          cluster,
+          epoch: layout.epoch,
+          active: layout.active,
+          segments: layout.segments,
+          properties: layout.properties,
+        };
       }
     },
     async open(source, segmentId, onResult) {

@@ -4,7 +4,7 @@ import { checkInteger, IsthmusError, NewerVersionError, show } from '../../../mo
 import { type CreateLayoutOptions, checkStorable, createLayout } from '../../../modules/layout/index.js';
 import type { SegmentHash } from '../../../modules/ring/index.js';
 import { defaultCodecs, detached, systemClock, timeOfDay, withChecksum } from '../../../platform/index.js';
-import { REPLICA_LAG_MS } from '../../core/replication/index.js';
+import { REPLICA_LAG_MS, withDeletedTimes } from '../../core/replication/index.js';
 import type { BrokerStorage, Clock, SubscriptionCluster, TopicListUpdate, WatchIdle } from '../../ports/index.js';
 import { clearDeleted, markDeleted } from './deletion.js';
 import { BROKER, type BrokerRecord, checkName, FORMAT } from './format.js';
@@ -63,7 +63,8 @@ export interface Broker {
   createTopic(name: string, options?: Omit<CreateLayoutOptions, 'nowMs' | 'partitions'>): Promise<BrokerTopic>;
   /**
    * Deletes a topic with its entries, subscriptions and cursors, in several transactions. After an error of the storage, call it
-   * again. Rejects with `invalidOperation` if the topic does not exist.
+   * again. If you create it again, other clusters send it only their new messages, and report the old ones as lost. Rejects with
+   * `invalidOperation` if the topic does not exist.
    */
   deleteTopic(name: string): Promise<void>;
   /** Resolves when this process is the only one that holds the lease of this name. Rejects when the signal aborts. */
@@ -153,8 +154,8 @@ export async function openBroker(storage: BrokerStorage, options: BrokerOptions)
         if (transaction.text(keys.deleted) !== undefined) return false;
         const broker = brokerIn(transaction);
         // Other clusters distinguish a topic from a deleted one of the same name by its creation time, so that time never repeats.
-        const generation = Math.max(timeOfDay(clock), broker.generation + 1);
-        const layout = createLayout({ ...layoutOptions, nowMs: generation });
+        const generation = Math.max(timeOfDay(clock), broker.generation + 1, (broker.deletedTimes?.[1] ?? 0) + 1);
+        const layout = withDeletedTimes(createLayout({ ...layoutOptions, nowMs: generation }), broker.deletedTimes);
         putSegments(store, transaction, generation, layout, parentsFirst(layout));
         store.put(transaction, { generation, consumers: [], remotes: [], layout });
         transaction.put(BROKER, { ...broker, topics: [...broker.topics, name], generation });

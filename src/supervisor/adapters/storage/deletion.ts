@@ -1,7 +1,8 @@
 /** Deletes a topic in two parts: one transaction ends it, and many short ones delete its entries and records. */
 import { parseLayout } from '../../../modules/layout/index.js';
+import type { DeletedTimes } from '../../core/replication/index.js';
 import { clearFingerprints } from './fingerprints.js';
-import { aheadKey, BROKER, type BrokerRecord, type LastSequences } from './format.js';
+import { aheadKey, BROKER, type BrokerRecord, type LastSequences, type TopicRecord } from './format.js';
 import { seal } from './layouts.js';
 import { onlyTooLarge } from './limits.js';
 import type { Transaction } from './records.js';
@@ -38,12 +39,19 @@ function endTopic(topic: TopicStore, text: string, keepsNames: boolean): Promise
     transaction.put(keys.topic, undefined);
     // An earlier release can create the topic again before the rest is deleted, and would drop sends with these numbers.
     transaction.put(keys.sequences, undefined);
-    changeLists(transaction, ({ topics, deleting = [] }) => ({
+    changeLists(transaction, ({ topics, deleting = [], deletedTimes }) => ({
+      deletedTimes: record === undefined ? deletedTimes : withTimesOf(record, deletedTimes),
       topics: topics.filter((other) => other !== name),
       deleting: [...deleting, name],
     }));
     return sequences ?? [];
   });
+}
+
+function withTimesOf({ generation, layout }: TopicRecord, earlier: DeletedTimes | undefined): DeletedTimes {
+  const ofSegments = Array.from(parseLayout(layout).segments.values(), ({ createdAtMs }) => createdAtMs);
+  const times = [generation, ...ofSegments, ...(earlier ?? [])];
+  return [Math.min(...times), Math.max(...times)];
 }
 
 /** Deletes what is left of a deleted topic. Several processes may do that at once, and any of them may continue after a crash. */

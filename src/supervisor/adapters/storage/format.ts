@@ -1,6 +1,7 @@
 /** The records that a broker keeps in its storage, and their keys. Each value is JSON. */
 import type { DedupSnapshot } from '../../../modules/dedup-keys/index.js';
 import { IsthmusError, show } from '../../../modules/errors.js';
+import type { DeletedTimes } from '../../core/replication/index.js';
 
 /** The version of the records in this file. Their optional members are absent in what earlier releases have written. */
 export const FORMAT = 1;
@@ -17,6 +18,8 @@ export interface BrokerRecord {
   readonly generation: number;
   /** The deleted topics of which entries or records are left. */
   readonly deleting?: readonly string[] | undefined;
+  /** Absent until a topic is deleted. It names no topic, so that the record does not grow. */
+  readonly deletedTimes?: DeletedTimes | undefined;
 }
 
 /** A record of one topic. Its generation is the creation time of the topic, so a topic that is created again has another one. */

@@ -1,6 +1,12 @@
 /** Turns the losses and the steps back in time that the cursors report into conditions. They stand until an operator accepts them. */
 import { formatSourcePosition, hasReached, LAST_ID, type SourcePosition } from '../../../modules/entry/index.js';
-import { DELETED_PARENTS, REPLACED_REMOTE, RESTORED_REMOTE, UNCHECKED_PRUNING } from '../replication/index.js';
+import {
+  DELETED_PARENTS,
+  DELETED_REMOTE,
+  REPLACED_REMOTE,
+  RESTORED_REMOTE,
+  UNCHECKED_PRUNING,
+} from '../replication/index.js';
 import type { DirectionFacts, SegmentFacts, SegmentLoss, StepBackFacts } from './facts.js';
 import { commandFor, type Remedy, type StoppedPlace } from './remedies.js';
 import type { Condition, DirectionLag } from './types.js';
@@ -43,7 +49,7 @@ export function* lossConditions(direction: DirectionFacts, nowMs: number): Itera
   const command = commandFor('accept-loss', place);
   for (const loss of standing(losses, acceptedUpToMs)) {
     const code = loss.certainty === 'certain' ? 'messagesLost' : 'messagesMaybeLost';
-    const advice = loss.cause === REPLACED_REMOTE ? refillAdvice(place) : { command };
+    const advice = adviceForReplaced(loss, place) ?? { command };
     yield { code, place, cause: lossText(direction, loss, stepBacks), ...advice };
   }
   const stray = direction.segments.find(({ keyOutsideRangeAtMs }) => isShown(keyOutsideRangeAtMs, nowMs));
@@ -68,6 +74,16 @@ export function* lossConditions(direction: DirectionFacts, nowMs: number): Itera
   }
 }
 
+function adviceForReplaced({ cause }: SegmentLoss, place: StoppedPlace): Remedy | undefined {
+  if (cause === REPLACED_REMOTE) return refillAdvice(place);
+  if (cause !== DELETED_REMOTE) return undefined;
+  const { from, to } = place;
+  return {
+    remedy: `if ${to} is to stay without them, accept the loss, or delete the topic on ${from} too and create it again. To send again all messages that ${from} still has, stop replication, delete and create the topic on ${to} once more, and reset the direction before you start again`,
+    command: [...commandFor('reset', place), '--from', 'earliest'],
+  };
+}
+
 function refillAdvice(place: StoppedPlace): Remedy {
   const { from, to } = place;
   return {
@@ -81,7 +97,7 @@ type Pair = Pick<DirectionFacts, 'from' | 'to'>;
 export function lossText({ from, to }: Pair, loss: SegmentLoss, stepBacks: readonly StepBackFacts[]): string {
   const entries = `entries of segment ${loss.segmentId}${rangeText(loss)}`;
   const isCertain = loss.certainty === 'certain';
-  if (loss.cause === REPLACED_REMOTE)
+  if (loss.cause === REPLACED_REMOTE || loss.cause === DELETED_REMOTE)
     return `the topic was deleted and created again on ${to}, so it lacks the messages that ${from} had sent before`;
   if (loss.cause === UNCHECKED_PRUNING)
     return `${to} has pruned a segment before its copies were checked. If ${to} was restored before that, it lacks entries of segment ${loss.segmentId} of ${from} or of its parents. If not, nothing is lost`;

@@ -2,6 +2,7 @@
 
 export { Fifo } from '../../../modules/fifo.js';
 export * from './continuity/decision.js';
+export * from './continuity/deleted-remote.js';
 export * from './continuity/facts.js';
 export * from './continuity/forgotten-sources.js';
 export * from './continuity/heirs.js';

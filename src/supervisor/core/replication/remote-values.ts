@@ -14,6 +14,8 @@ export interface StoredEntry {
 /** The layout of a remote topic, including its sealed segments. These may already have copies of the source entries. */
 export interface RemoteTopicLayout extends RemoteLayout {
   readonly segments: ReadonlyMap<number, Segment>;
+  /** Those of the remote's `Layout`, see `withDeletedTimes`. @internal */
+  readonly properties?: Readonly<Record<string, string>> | undefined;
 }
 
 /** What a remote guarantees. The replicator chooses from it how to avoid duplicates and keep the order. */

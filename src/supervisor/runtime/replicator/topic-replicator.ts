@@ -19,9 +19,11 @@ import {
 } from '../../../platform/index.js';
 import {
   ACCEPTED_ID,
+  afterRemoteDeletion,
   areParentsDrained,
   copyOfCounters,
   countLoss,
+  cursorsIntoDeleted,
   FirstNewSegment,
   layoutVerdict,
   mayBeRestored,
@@ -32,6 +34,7 @@ import {
   resumedRecord,
   type Takeover,
   takeoverOf,
+  withoutEndedReport,
 } from '../../core/replication/index.js';
 import type { Clock, CursorRecord, RemoteTopicLayout, SchemaTranslator } from '../../ports/index.js';
 import { CopyFreeParts } from '../recovery/copy-free-parts.js';
@@ -90,8 +93,8 @@ export class TopicReplicator implements Run {
   private sourceLayout: Layout | undefined;
   private firstSourceEpoch: number | undefined;
   private remoteLayout: RemoteTopicLayout | undefined;
-  /** Undefined once they are compared with the cursors. A remote with dedup windows needs no report, because it is refilled. */
-  private firstLayouts: FirstLayouts | undefined;
+  /** Undefined once they are compared with the cursors. */
+  private firstLayouts: FirstLayouts | undefined = {};
   private readonly tasks: BackgroundTasks;
   private readonly clock: Clock;
   private readonly context: SegmentContext;
@@ -123,7 +126,6 @@ export class TopicReplicator implements Run {
     this.clock = clock;
     this.routing = options.move && new MoveRouting(options.move);
     this.tasks = new BackgroundTasks();
-    this.firstLayouts = remote.supports.dedup === 'readBack' ? {} : undefined;
     this.pacing = new Pacing(clock, () => this.isIdle, ports.cursors.shared?.isActive);
     this.host = {
       source,
@@ -471,13 +473,27 @@ export class TopicReplicator implements Run {
     const { source, remote } = Object.assign(this.firstLayouts, seen);
     if (source === undefined || remote === undefined) return;
     const { cursors } = this.ownership;
-    const isSuspected = replacedRemoteReport(source, remote, this.records) !== undefined;
+    const hasWindows = this.ports.remote.supports.dedup === 'window';
+    if (hasWindows && cursorsIntoDeleted(source, remote, this.records).length > 0)
+      return this.leaveDeleted(source, remote);
+    const report = hasWindows ? withoutEndedReport : replacedRemoteReport;
+    const isSuspected = report(source, remote, this.records) !== undefined;
     const stored = isSuspected ? await cursors.load() : undefined;
-    const changed = stored && replacedRemoteReport(source, remote, stored);
+    const changed = stored && report(source, remote, stored);
     if (changed !== undefined) await cursors.write(new Map([[ACCEPTED_ID, changed]]));
     const record = changed ?? stored?.get(ACCEPTED_ID);
     if (record !== undefined) this.context.written(ACCEPTED_ID, record);
     this.firstLayouts = undefined;
+  }
+
+  /** Ends the run, because the segments have the old cursors, with which they would refill the remote. */
+  private async leaveDeleted(source: Layout, remote: RemoteTopicLayout): Promise<void> {
+    const { cursors } = this.ports;
+    this.abandon();
+    // The records keep their sessions. If the write is fenced or overtaken, the next run repeats it.
+    const changes = afterRemoteDeletion(source, remote, await cursors.load());
+    if (changes.size > 0) await cursors.write(changes);
+    this.restart();
   }
 
   private useRemote(layout: RemoteTopicLayout): void {

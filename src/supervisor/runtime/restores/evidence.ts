@@ -2,6 +2,7 @@
 
 import { comparePositions, hasReached, isAfter, later, type SourcePosition } from '../../../modules/entry/index.js';
 import { createdAtMsOf, isLegacy, segmentFact } from '../../../modules/layout/index.js';
+import { covers } from '../../../modules/ring/index.js';
 import {
   buffersChecksum,
   deletedAt,
@@ -129,8 +130,21 @@ export class SegmentEvidence {
   sawWindow(segmentId: number, { watermark, floors = [] }: KnownWindow): void {
     // The chunks of an incomplete message are sent again. That replaces their floor, even if the message never becomes whole.
     this.floors = floors.filter(({ incomplete }) => incomplete === undefined).reduce(withFloor, this.floors);
+    if (watermark !== undefined && this.isHiddenByHeir(segmentId, watermark)) return;
     if (watermark !== undefined) this.saw(segmentId, { position: watermark });
     else if (floors.length > 0) this.sawFloors(segmentId);
+  }
+
+  /** True if a hidden copy in an heir has replaced the floor of a watermark. That heir would seem restored once the segment is pruned. */
+  private isHiddenByHeir(segmentId: number, watermark: SourcePosition): boolean {
+    const segment = this.layout()?.segments.get(segmentId);
+    if (segment?.state !== 'sealed' || this.copies.has(segmentId)) return false;
+    return this.floors.some(
+      (floor) =>
+        (floor.heldIn?.segmentId ?? segmentId) > segmentId &&
+        covers(floor.range, segment.range) &&
+        isAfter(floor.watermark, watermark),
+    );
   }
 
   /** Call this when a lane has opened. As evidence, a copy that it has not inherited makes the next check go back. */

@@ -1,18 +1,27 @@
 /** Replication between brokers when a name no longer means the same party. */
+import { createSupervisor } from 'isthmus';
 import { memoryStorage } from 'isthmus/adapters/memory';
+import type { Broker } from 'isthmus/adapters/storage';
 import { describe, expect, it } from 'vitest';
 import { byKey, upTo } from '../../../support/storage.js';
+import { restorableStorage, restoreStage } from './restore-stage.js';
 import { clonable, consumed, produce, virtualClusters } from './virtual-clusters.js';
 
 async function replicating(westSegments = 1, options = {}) {
   const stage = virtualClusters();
-  const storages = { east: clonable(), west: memoryStorage() };
+  const { storage, backUp } = restorableStorage();
+  const storages = { east: clonable(), west: storage, backUp, lose: backUp() };
   const east = await stage.open('east', storages.east);
   const west = await stage.open('west', storages.west, westSegments);
   const leader = stage.supervise(east, west, options);
   await produce(east, 0, 10);
   await stage.advance(5);
   return { ...stage, storages, east, west, leader };
+}
+
+async function empty(broker: Broker): Promise<void> {
+  await broker.deleteTopic('orders');
+  await broker.createTopic('orders');
 }
 
 describe('a second sender under the name of the source', () => {
@@ -57,17 +66,90 @@ describe('a destination that is created again', () => {
   const cases = [0, 10].flatMap((later) =>
     [false, true].flatMap((splits) => [{}, { sleepAfterMs: 10_000 }].map((options) => ({ later, splits, options }))),
   );
-  it.each(cases)('gets all retained messages in order: %j', async ({ later, splits, options }) => {
+  it.each(cases)(
+    'gets all retained messages in order if its storage was lost: %j',
+    async ({ later, splits, options }) => {
+      const { east, storages, leader, open, advance } = await replicating(2, options);
+      if (splits) await east.openTopic('orders').split(0);
+      await produce(east, 10, 90);
+      await advance(60);
+      await storages.lose();
+      const west = await open('west', storages.west);
+      await produce(east, 100, later);
+      await advance(60);
+      expect(byKey(await consumed(west))).toEqual(byKey(upTo(100 + later)));
+      expect(leader.problems()).toEqual(['clusterWentBack']);
+    },
+  );
+
+  it.each(cases)('gets only new messages if it was deleted on purpose: %j', async ({ later, splits, options }) => {
     const { east, west, leader, advance } = await replicating(2, options);
     if (splits) await east.openTopic('orders').split(0);
     await produce(east, 10, 90);
     await advance(60);
-    await west.deleteTopic('orders');
-    await west.createTopic('orders');
+    await empty(west);
     await produce(east, 100, later);
     await advance(60);
-    expect(byKey(await consumed(west))).toEqual(byKey(upTo(100 + later)));
-    expect(leader.problems()).toEqual(['clusterWentBack']);
+    expect(byKey(await consumed(west))).toEqual(byKey(upTo(100 + later).slice(100)));
+    expect(leader.problems()).toEqual(['messagesLost']);
+  });
+
+  it('gets no deleted message after a restart, an accepted loss and a later restore', async () => {
+    const { east, west, storages, leader, supervise, advance } = await replicating();
+    await leader.stop();
+    await empty(west);
+    const restore = storages.backUp();
+    const next = supervise(east, west);
+    await produce(east, 10, 5);
+    await advance(20);
+    await Promise.all([next.supervisor.acceptLosses('orders'), advance(20)]);
+    expect(next.problems()).toEqual([]);
+    await restore();
+    await advance(120);
+    expect([await consumed(west), next.problems()]).toEqual([upTo(15).slice(10), ['clusterWentBack']]);
+  });
+
+  it('gets all retained messages once if the operator follows the remedy', async () => {
+    const { east, west, leader, supervise, advance } = await replicating();
+    await empty(west);
+    await produce(east, 10, 5);
+    await advance(60);
+    expect(leader.supervisor.health().problems[0]?.remedy).toContain('delete and create the topic on west once more');
+    await leader.stop();
+    await empty(west);
+    const reset = createSupervisor({ clusters: [east, west] }, { topics: { orders: {} } });
+    await reset.reset('orders', { from: 'east', to: 'west', startAt: 'earliest' });
+    await Promise.all([reset.stop(), advance(1)]);
+    const next = supervise(east, west);
+    await advance(60);
+    expect([await consumed(west), next.problems()]).toEqual([upTo(15), []]);
+  });
+
+  it('is refilled on a new storage, also if that storage has deleted a topic of its own', async () => {
+    const { storages, advance, open } = await replicating();
+    await storages.lose();
+    const west = await open('west', storages.west);
+    await empty(west);
+    await advance(120);
+    expect(await consumed(west)).toEqual(upTo(10));
+  });
+
+  it.each([
+    ['west', 'east'],
+    ['east', 'west'],
+  ] as const)('stays empty, without a problem, if %s and then %s delete the topic', async (...order) => {
+    const stage = await restoreStage();
+    await stage.send(100);
+    await stage.advance(300);
+    for (const side of order) {
+      await empty(stage.brokers[side]);
+      await stage.advance(60);
+    }
+    await stage.advance(300);
+    expect([await stage.stored('west'), await stage.stored('east'), stage.codes()]).toEqual([[], [], []]);
+    expect(await stage.send(1)).toEqual([100]);
+    await stage.advance(5);
+    expect(await stage.stored('west')).toEqual([100]);
   });
 
   it('gets the messages of a drained segment, also if no process has seen the deletion', async () => {

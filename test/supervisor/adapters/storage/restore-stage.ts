@@ -74,7 +74,7 @@ export async function restoreStage({ segments = 1, broker, supervisor: options, 
     void (async () => {
       for await (const _ of supervisor);
     })();
-    return { east, west, supervisor };
+    return { east, west, supervisor, brokers: { east: clusters[0], west: clusters[1] } };
   }
 
   let sent = 0;

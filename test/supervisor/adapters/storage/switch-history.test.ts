@@ -1,5 +1,6 @@
 /** Consumers leave a broker whose topic was created again, or whose storage was restored. */
 import {
+  acceptLosses,
   type BrokerStorage,
   createReplicator,
   failOverSubscription,
@@ -79,7 +80,10 @@ async function world(names = ['east', 'west']) {
       const ports = { source, cursors, remote: to.topic.remote(from.cluster) };
       const replicator = createReplicator(ports, { codecs: {}, cursorDelayMs: 1 });
       replicator.start();
-      await replicator.untilReplicated();
+      await replicator.untilReplicated().catch(async (error: Error) => {
+        expect(error.message).toContain('the topic was deleted and created again on east');
+        await acceptLosses(cursors);
+      });
       await replicator.stop();
     }
     // A later message or topic must have another time than the earlier ones.

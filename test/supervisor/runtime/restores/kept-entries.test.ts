@@ -133,7 +133,7 @@ it('a failover of the source repeats no kept entry', async () => {
 });
 
 describe('kept entries', () => {
-  it('are at most two minutes of a busy topic, and count neither as backlog nor as lag', async () => {
+  it('are at most 100 seconds of a busy topic, and count neither as backlog nor as lag', async () => {
     const { source, advance, reported, start, write } = stage();
     let process = start();
     const segments = () => process.supervisor.topic('orders')?.direction('east', 'west')?.replicator?.status().segments;
@@ -145,7 +145,7 @@ describe('kept entries', () => {
       expect(segment?.backlog ?? 0, `second ${second}`).toBeLessThanOrEqual(3);
       expect(segment?.lagMs ?? 0, `second ${second}`).toBeLessThanOrEqual(5_000);
       expect(source.backlog(0, 'west')).toBeGreaterThanOrEqual(Math.min(second, 58));
-      expect(source.backlog(0, 'west')).toBeLessThanOrEqual(120);
+      expect(source.backlog(0, 'west')).toBeLessThanOrEqual(100);
     }
     expect(segments()).toMatchObject([{ backlog: expect.any(Number), lagMs: expect.any(Number) }]);
     await advance(120);

@@ -33,6 +33,15 @@ export function replacedRemoteReport(
   return report !== undefined && isCreatedAfter(source, report.atMs) ? rest : undefined;
 }
 
+/** For a remote with dedup windows, whose report comes from `afterRemoteDeletion`. Undefined unless that report has ended. */
+export function withoutEndedReport(
+  source: Segments,
+  remote: Segments,
+  records: ReadonlyMap<number, CursorRecord>,
+): CursorRecord | undefined {
+  return replacedRemoteReport(source, remote, new Map([...records].filter(([id]) => id === ACCEPTED_ID)));
+}
+
 /** A source that is created again too has none of the lost messages. */
 function isCreatedAfter({ segments }: Segments, atMs: number): boolean {
   return [...segments.values()].some((one) => one.createdAtEpoch === 0 && createdAtMsOf(one) > atMs);

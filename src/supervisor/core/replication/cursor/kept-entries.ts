@@ -18,11 +18,16 @@ export function keptRangesOf({ kept = [], settled }: CursorRecord): readonly Kep
   return [...passed, { upTo: settled, sinceMs: cut.sinceMs, entries: 0 }];
 }
 
-/** Joins the two neighbours whose times are closest for their age. So the newest ranges stay short. */
-function withOneLess(ranges: readonly KeptRange[], nowMs: number): readonly KeptRange[] {
-  const costs = ranges.map(({ sinceMs }, i) => {
-    const nextMs = ranges[i + 1]?.sinceMs ?? Number.POSITIVE_INFINITY;
-    return Math.abs(nextMs - sinceMs) / Math.max(1, nowMs - sinceMs);
+/**
+ * Joins the two neighbours that give the shortest range. The newest ranges count as longer, because a failover of the source ends in
+ * one of them. A joined range has the later time, so the oldest range is never joined: it would never be released.
+ */
+function withOneLess(ranges: readonly KeptRange[], nowMs: number, lagMs: number): readonly KeptRange[] {
+  const costs = ranges.map((_, i) => {
+    const [before, next] = [ranges[i - 1], ranges[i + 1]];
+    if (before === undefined || next === undefined) return Number.POSITIVE_INFINITY;
+    const ageMs = Math.min(Math.abs(nowMs - next.sinceMs), lagMs / 4);
+    return Math.abs(next.sinceMs - before.sinceMs) / (1 + ageMs);
   });
   const at = costs.lastIndexOf(Math.min(...costs));
   const [first, second] = ranges.slice(at);
@@ -86,7 +91,7 @@ export class KeptEntries {
       .filter(({ upTo }) => isAfter(range.upTo, upTo))
       .map((one) => ({ ...one, sinceMs: range.sinceMs, entries: 0 }));
     this.waiting = [...this.waiting, ...passedAgain, range];
-    while (this.waiting.length > MAX_WAITING_RANGES) this.waiting = withOneLess(this.waiting, nowMs);
+    while (this.waiting.length > MAX_WAITING_RANGES) this.waiting = withOneLess(this.waiting, nowMs, this.lagMs);
   }
 
   /** A check has found all copies of a stored cursor. Returns true if more entries may be acknowledged now. */

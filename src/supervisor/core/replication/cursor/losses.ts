@@ -56,6 +56,8 @@ export const UNCHECKED_PRUNING = 'the remote has pruned a segment before its cop
 
 /** The cause of the loss of all copies in a remote topic. Cursors store this text too. */
 export const REPLACED_REMOTE = 'the remote topic was deleted and created again';
+/** The same for a remote with dedup windows, which drops old entries once it has stored a later one. */
+export const DELETED_REMOTE = 'the remote topic was deleted on purpose, and created again';
 
 /** The beginning of a cause that only says that nothing rules a loss out. */
 export const UNREADABLE_LIMITS = 'its limits cannot be read';
