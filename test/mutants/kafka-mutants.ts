@@ -325,8 +325,8 @@ export const KAFKA_MUTANTS: readonly TestedMutant[] = [
   {
     what: 'kafka: a restore that reuses the epoch goes unnoticed',
     file: 'forwarding/kafka/decide/shard.ts',
-    from: 'mayBeRestored = true;',
-    to: '',
+    from: '    isUnchanged = false;\n    throw error;',
+    to: '    throw error;',
     test: 'forwarding/kafka/restored-cluster.test.ts',
     title: 'the same epoch',
   },

@@ -8,6 +8,7 @@ import { OpenTransaction, openTransactionText } from './decide/open-transaction.
 import type { Settings } from './decide/options.js';
 import type { LogEnd, PartitionLog } from './decide/partition-log.js';
 import { skippedText, statusOf } from './decide/reports.js';
+import type { LastRecord } from './decide/restore-check.js';
 import { shardOf } from './decide/shard.js';
 import type { Observed } from './decide/stalls.js';
 import { startOf } from './decide/start.js';
@@ -32,6 +33,7 @@ export interface CopyHistory {
   /** As in `FirstTimes`. */
   fromTimeMs(): number | undefined;
   checkGap(log: PartitionLog, gap: Gap): Promise<void>;
+  storedRecord(source: string): Promise<LastRecord | undefined>;
 }
 
 export class Partitions {
@@ -116,7 +118,9 @@ export class Partitions {
       // The offsets of a deleted topic mean nothing in its successor.
       const fromOffsets = topicId === this.#firstTopicId ? settings.fromOffsets : new Map<number, bigint>();
       const start = await startOf(own.log, { ...settings, fromOffsets, fromTimeMs: history.fromTimeMs() });
-      own.shard = shardOf(own.log, start, { codecs, acceptLoss: settings.acceptLoss, onSkipped, onEnd, onGap });
+      const storedRecord = () => history.storedRecord(start.source);
+      const { acceptLoss } = settings;
+      own.shard = shardOf(own.log, start, { codecs, acceptLoss, onSkipped, onEnd, onGap, storedRecord });
     } catch (error) {
       own.shard = 'wanted';
       reporter.failure(error, partition);

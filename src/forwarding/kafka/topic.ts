@@ -19,6 +19,7 @@ import { type Observed, Stalls } from './decide/stalls.js';
 import { EndWatch } from './end-watch.js';
 import { GroupWatch } from './group-watch.js';
 import { IdentityCheck } from './identity-check.js';
+import { LastRecords } from './last-records.js';
 import { type CopyHistory, Partitions } from './partitions.js';
 import { repeat } from './repeat.js';
 import { Reporter } from './reporter.js';
@@ -34,6 +35,9 @@ import { gateOf } from './write-gate.js';
 const LEAVE_MS = 1_000;
 const WATCH_GROUP_EVERY_MS = 5_000;
 const RENEW_MARKS_EVERY_MS = 10_000;
+const STORE_LAST_EVERY_MS = 1_000;
+/** If the destination does not take the last marks in this time, the earlier ones stay. */
+const LAST_MARKS_MS = 1_000;
 const CHECK_END_EVERY_MS = 300;
 const MAX_BYTES_IN_FLIGHT = 8 * 2 ** 20;
 const MAX_JOINED_BYTES = 2 * 2 ** 20;
@@ -78,7 +82,9 @@ export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connecte
   const watch = coordinator && new GroupWatch(coordinator, settings.restartAt, reporter);
   const identity = new IdentityCheck(settings, (topicId) => cluster.isAbsent(topicId), reporter);
   const tombstones = new TombstoneWatch(() => cluster.deleteRetentionMs(settings.topic), reporter);
+  const lastRecords = new LastRecords();
   const history: CopyHistory = {
+    storedRecord: (source) => lastRecords.read(source, windows),
     fromTimeMs: () => identity.times.fromTimeMs,
     checkGap: (log, gap) => tombstones.checkGap(log, gap, identity.times.beganMs),
   };
@@ -88,10 +94,24 @@ export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connecte
   const closed = new Promise((resolve) => closing.signal.addEventListener('abort', resolve)).then(disconnect);
   let isForwarding = false;
 
+  /** The destination of `forwardTo`, without the gate of `untilEnd`. */
+  let target: TopicDestination<KafkaRecord> | undefined;
+
   async function disconnect(): Promise<void> {
+    await Promise.all([leaveGroup(), storeLastMarks()]);
+    await kafka.close();
+  }
+
+  async function leaveGroup(): Promise<void> {
     if (group !== undefined)
       await withTimeLimit(systemClock, LEAVE_MS, (signal) => orAborted(group.leave(), signal)).catch(() => undefined);
-    await kafka.close();
+  }
+
+  async function storeLastMarks(): Promise<void> {
+    const destination = target;
+    if (destination === undefined || !lastRecords.hasUnstored) return;
+    const store = (signal: AbortSignal) => orAborted(lastRecords.store(windowsOf(destination, signal)), signal);
+    await withTimeLimit(systemClock, LAST_MARKS_MS, store).catch(() => undefined);
   }
 
   function close(): Promise<void> {
@@ -164,6 +184,7 @@ export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connecte
     windows = windowsOf(destination, closing.signal);
     identity.reset();
     void repeat(RENEW_MARKS_EVERY_MS, () => identity.renew(windows), reporter, closing.signal);
+    void repeat(STORE_LAST_EVERY_MS, () => lastRecords.store(windows), reporter, closing.signal);
     void repeat(WATCH_GROUP_EVERY_MS, watchGroup, reporter, closing.signal);
     await forwardTopic(shards, destination, {
       wait,
@@ -211,7 +232,8 @@ export function topicOf(codecs: BatchCodecs, settings: Settings, kafka: Connecte
     try {
       if (signal?.aborted && untilEnd) throw signal.reason;
       if (signal?.aborted) return;
-      await (untilEnd ? copyUntilEnd(destination, options) : copy(destination, options));
+      target = lastRecords.watch(destination);
+      await (untilEnd ? copyUntilEnd(target, options) : copy(target, options));
     } finally {
       signal?.removeEventListener('abort', close);
       await close();

@@ -61,7 +61,7 @@ async function copyFor(minutes: number, transactionMs: number) {
     async () => LAYOUT,
     () => brokerWith(transactionMs),
   );
-  const history = { fromTimeMs: () => undefined, checkGap: async () => undefined };
+  const history = { fromTimeMs: () => undefined, checkGap: async () => undefined, storedRecord: async () => undefined };
   const partitions = new Partitions(settings, leaders, CODECS, history, reporter, closing.signal);
   let nextOffset: bigint | undefined;
   const copying = forwardTopic(() => partitions.list(LAYOUT, 'all'), newStore().destination, {

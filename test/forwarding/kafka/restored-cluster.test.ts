@@ -42,9 +42,9 @@ describe('a restored cluster that has grown back', () => {
     expect([copy.status[0]?.stop?.code, stage.records.length]).toEqual([code, count]);
   });
 
-  // Known: a new process misses a restore that reuses the epoch, because a window has nothing of its last record but the position.
   it.each([
     ['a lower epoch stops', 1, 'ahead', 500],
+    ['the same epoch stops', 2, 'ahead', 500],
     ['a higher epoch is copied whole by', 3, undefined, 900],
   ])('with %s a new process', async (_, epoch, code, count) => {
     const { stage, copy } = await copyOriginal();
@@ -54,14 +54,93 @@ describe('a restored cluster that has grown back', () => {
     await pass(MINUTE_MS);
     expect([next.status[0]?.stop?.code, stage.records.length]).toEqual([code, count]);
   });
+
+  it('stops the next run of a job, and the option in the report copies the new records once', async () => {
+    const stage = new Stage();
+    stage.logs = [logWith(200, 2, 1_000)];
+    const run = async (options = {}) => {
+      const job = stage.copy({ untilEnd: true }, stage.open(options));
+      await pass(5_000);
+      return job.outcome;
+    };
+    expect(await run()).toBe('resolved');
+    stage.logs = [logWith(400, 2, 2_000)];
+    expect(await run()).toMatchObject({ code: 'ahead', message: expect.stringContaining('restartAt') });
+    const restartAt = { [`${stage.topicId}/0`]: 300 };
+    expect([await run({ restartAt }), await run({ restartAt }), stage.records.length]).toEqual([
+      'resolved',
+      'resolved',
+      900,
+    ]);
+  });
+
+  it('stops a new process if the process before it was closed right after its last write', async () => {
+    const stage = new Stage();
+    stage.logs = [logWith(200, 2, 1_000)];
+    const copy = stage.copy();
+    while (stage.records.length < 500) await pass(1);
+    await Promise.all([copy.close(), pass(10)]);
+    stage.logs = [logWith(400, 2, 2_000)];
+    const next = stage.copy();
+    await pass(MINUTE_MS);
+    expect(next.status[0]?.stop?.code).toBe('ahead');
+  });
+
+  it('stops a process that has read no record before the outage', async () => {
+    const { stage, copy } = await copyOriginal();
+    await Promise.all([copy.close(), pass(2_000)]);
+    const next = stage.copy();
+    await pass(10_000);
+    await outage(stage, () => {
+      stage.logs = [logWith(400, 2, 2_000)];
+    });
+    expect(next.status[0]?.stop?.code).toBe('ahead');
+  });
+
+  it('is copied whole if the windows of its partition were deleted, although the marks have stayed', async () => {
+    const { stage, copy } = await copyOriginal();
+    await Promise.all([copy.close(), pass(2_000)]);
+    stage.logs = [logWith(400, 2, 2_000)];
+    for (const segment of stage.segments) segment.delete(`${stage.topicId}/0`);
+    const next = stage.copy();
+    await pass(MINUTE_MS);
+    expect([next.status[0]?.state, stage.records.length]).toEqual(['copying', 1_200]);
+  });
 });
 
-it.each<[string, (log: FakeLog) => void]>([
+it('the mark of the last record keeps its stored form, and a copy without it continues', async () => {
+  const { stage, copy } = await copyOriginal();
+  await Promise.all([copy.close(), pass(2_000)]);
+  const name = `kafka:/last/${stage.topicId}/0`;
+  const mark = (((2n << 64n) + 499n) << 54n) + 2n ** 53n + 1_000n;
+  for (const segment of stage.segments) {
+    expect(segment.get(name)?.floors).toContain(`${mark}`);
+    segment.delete(name);
+  }
+  stage.log().append(100);
+  const next = stage.copy();
+  await pass(MINUTE_MS);
+  expect([next.reports, stage.records.length]).toEqual([[], 600]);
+});
+
+const HARMLESS: [string, (log: FakeLog) => void][] = [
   ['is unchanged', () => undefined],
   ['has expired', (log) => log.expire(500)],
   ['was removed by compaction', (log) => log.remove(499)],
   ['was replaced after an unclean election', (log) => log.elect(499)],
-])('after an outage, the copy goes on if its last record %s', async (_, change) => {
+];
+
+it.each(HARMLESS)('a new process goes on if the last stored record %s', async (_, change) => {
+  const { stage, copy } = await copyOriginal();
+  await Promise.all([copy.close(), pass(2_000)]);
+  change(stage.log());
+  stage.log().append(100, 'plain', 2_000);
+  const next = stage.copy();
+  await pass(MINUTE_MS);
+  expect([next.status[0]?.state, stage.records.length]).toEqual(['copying', 600]);
+});
+
+it.each(HARMLESS)('after an outage, the copy goes on if its last record %s', async (_, change) => {
   const { stage, copy } = await copyOriginal();
   await outage(stage, () => {
     change(stage.log());

@@ -1,6 +1,6 @@
 /**
  * Finds a restored partition that has grown past its old end during an outage. The restored leader can have the same epoch as
- * the lost leader, so its positions show nothing. The timestamp of the last record that was read does.
+ * the lost leader, so its positions show nothing. The timestamp of the last record that was read or stored does.
  */
 import type { KafkaRecord } from '../types.js';
 import type { BatchCodecs } from './batches.js';

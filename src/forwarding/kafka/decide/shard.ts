@@ -23,17 +23,21 @@ export interface ShardOptions {
   readonly onEnd?: (end: LogEnd, nextOffset: bigint) => void;
   /** Gets the first gap that compaction has left in a read. The read waits for it, so a crash loses no report. */
   readonly onGap?: (gap: Gap) => Promise<void>;
+  /** Returns the last record that the destination had before the first read. */
+  readonly storedRecord?: () => Promise<LastRecord | undefined>;
 }
 
 export function shardOf(log: PartitionLog, start: Start, options: ShardOptions): TopicShard<KafkaRecord> {
   let lastSizes: Sizes | undefined;
   let nextOffset: bigint | undefined;
   let last: LastRecord | undefined;
-  /** True from a failed request until `last` is found unchanged. */
-  let mayBeRestored = false;
+  /** It stands in for `last` until a read has returned a record. */
+  let stored: { readonly record: LastRecord | undefined } | undefined;
+  /** False from the start or a failed request until the last record is found unchanged. */
+  let isUnchanged = false;
 
   function noteFailure(error: unknown): never {
-    mayBeRestored = true;
+    isUnchanged = false;
     throw error;
   }
 
@@ -43,11 +47,13 @@ export function shardOf(log: PartitionLog, start: Start, options: ShardOptions):
   }
 
   async function checkAndRead(after: bigint, maxBytes: number): Read {
-    if (mayBeRestored && last !== undefined) {
-      const found = await checkLastRecord(log, last, fetchSizeFor(maxBytes, lastSizes), options.codecs);
+    stored ??= { record: await options.storedRecord?.() };
+    const suspect = last ?? stored.record;
+    if (!isUnchanged && suspect !== undefined) {
+      const found = await checkLastRecord(log, suspect, fetchSizeFor(maxBytes, lastSizes), options.codecs);
       if (found !== 'fine') return found === 'replaced' ? WENT_BACK : NOTHING;
     }
-    mayBeRestored = false;
+    isUnchanged = true;
     return read(after, maxBytes, offsetOf(after) + 1n, epochOf(after));
   }
 

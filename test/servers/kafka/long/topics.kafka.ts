@@ -160,7 +160,8 @@ it('the adapter continues from the windows of the example of 0.8.0', async () =>
 it('processes of the last release share their windows and their group with new ones, also after a rollback', async () => {
   const released = await copierOf(LAST_RELEASE);
   const stage = await CopyStage.open(servers, 'upgraded', { partitions: 4 });
-  const marks = () => stage.query("select from isthmus_windows where source like 'kafka:%'");
+  const marks = () =>
+    stage.query("select from isthmus_windows where source like 'kafka:%' and source not like 'kafka:/last/%'");
   let leader = stage.copy({ group: 'shop' }, released);
   await stage.send(1_000, { transaction: 'commit' });
   expect(await stage.verdict()).toEqual(EXACT);
@@ -242,6 +243,28 @@ it('a running copy goes on after a restore that has lost no record, but has lowe
   await stage.send(100, { codec: 'gzip' });
   expect(await stage.verdict()).toEqual(EXACT);
   expect(reportsOf(copier).filter((line) => line.startsWith('ahead'))).toEqual([]);
+});
+
+it('a new process stops as ahead if a restored cluster has grown past its old end under the same epoch', async () => {
+  const { dataFolder } = servers.kafka;
+  const stage = await CopyStage.open(servers, 'restarted', { partitions: 1 });
+  await stage.send(300);
+  await whileStopped(() => cpSync(dataFolder, `${dataFolder}-restarted`, { recursive: true }));
+  await stage.send(200);
+  const copier = stage.copy();
+  expect(await stage.verdict()).toEqual(EXACT);
+  await end(copier.child);
+  await whileStopped(() => replace(dataFolder, `${dataFolder}-restarted`));
+  await stage.send(400, { codec: 'gzip' });
+
+  const stopped = stage.copy();
+  await stage.prints(stopped, /^ahead: topic restarted, partition 0: .*after offset 499,/);
+  expect(await stage.count()).toBe(500);
+  const advice = /restartAt: (.*)/.exec(reportsOf(stopped).join('\n'))?.[1] ?? '';
+  await end(stopped.child);
+  const restarted = stage.copy({ restartAt: JSON.parse(advice.replace('FIRST_NEW_OFFSET', '300')) });
+  await stage.prints(restarted, /0 copying at 700 lag 0/);
+  expect(await stage.verdict()).toEqual(EXACT);
 });
 
 it('a running copy stops as ahead if a restored cluster has grown past its old end under the same epoch', async () => {
