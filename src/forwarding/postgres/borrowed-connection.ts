@@ -44,7 +44,7 @@ export class BorrowedConnection {
   }
 
   /** Calls `write` or `onRejected` inside the open transaction. */
-  lend(name: string, work: (client: pg.PoolClient) => unknown): Promise<void> {
+  lend(name: string, work: (client: pg.PoolClient) => unknown): Promise<number> {
     return this.#limited(name, () => withGuardedClient(this.client, name, work));
   }
 

@@ -3,17 +3,20 @@ import type pg from 'pg';
 import { systemClock } from '../../platform/index.js';
 import type { SpanAnswer, SpanOffer } from '../core/index.js';
 import { BorrowedConnection } from './borrowed-connection.js';
+import { ClientWatch } from './client-watch.js';
 import { concealValues } from './conceal.js';
 import type { DestinationStatements } from './destination-statements.js';
 import {
   isLockTimeout,
   isOfConnection,
+  isOfOtherTable,
   keepsConnection,
   mayDependOnRecords,
   type ServerError,
   textOf,
 } from './failures.js';
 import { checkProgress, explainMissingTable } from './lost-progress.js';
+import { checkTables, type KnownTable } from './lost-rows.js';
 import type { Settings } from './options.js';
 import { areSame, expectedChanges, type Plan, planOf, sourcesOf } from './plan.js';
 import { isSwapped, PLACE, type Place, type Row, type SwappedRow } from './rows.js';
@@ -56,12 +59,18 @@ export interface Failed<Item> {
   readonly shard: string;
 }
 
+const hasMetOtherTable = <Item>(outcome: Committed | Failed<Item>): boolean =>
+  outcome.type === 'failed' && isOfOtherTable(outcome.cause);
+
 export class Database<Item> {
   constructor(
     private readonly pool: pg.Pool,
     private readonly place: Place,
     private readonly sql: DestinationStatements,
     private readonly settings: Settings<Item>,
+    /** As the latest check has found them. */
+    private tables: readonly KnownTable[] = [],
+    private readonly watch = new ClientWatch(),
   ) {}
 
   /** Calls `onRejected` in place of `write` if `rejected` is the only new record. */
@@ -72,8 +81,9 @@ export class Database<Item> {
   ): Promise<Committed | Failed<Item>> {
     const connection = await BorrowedConnection.borrow(this.pool, this.settings.timeoutMs);
     try {
-      const outcome = await this.#begin(connection, offers, lane)
-        .then((plan) => this.#commit(connection, plan, rejected))
+      const attempt = async () => this.#commit(connection, await this.#begin(connection, offers, lane), rejected);
+      const outcome = await attempt()
+        .then((first) => (hasMetOtherTable(first) ? this.#afterTableCheck(connection, attempt) : first))
         .catch(async (error: unknown) => {
           await this.#recover(connection, error);
           throw error;
@@ -86,6 +96,21 @@ export class Database<Item> {
     } finally {
       connection.release();
     }
+  }
+
+  /** Makes the transaction again if no table has lost its rows. */
+  async #afterTableCheck(
+    connection: BorrowedConnection,
+    attempt: () => Promise<Committed | Failed<Item>>,
+  ): Promise<Committed | Failed<Item>> {
+    const { sql, settings, place } = this;
+    await connection.query(`ROLLBACK; ${sql.begin()}`);
+    const tables = await checkTables(connection, sql, settings, place);
+    await connection.query('COMMIT');
+    this.tables = tables;
+    const outcome = await attempt();
+    if (hasMetOtherTable(outcome)) throw new Error('a table of startsEmpty was replaced during the write');
+    return outcome;
   }
 
   /**
@@ -136,10 +161,12 @@ export class Database<Item> {
     const name = isRejected ? 'onRejected' : 'write';
     const beganMs = systemClock.now();
     try {
-      await connection.lend(name, (client) =>
-        isRejected ? settings.onRejected?.(client, first, rejected.error) : settings.write(client, records),
-      );
-      await connection.query(sql.commitSwap());
+      const call = () =>
+        connection.lend(name, (client) =>
+          isRejected ? settings.onRejected?.(client, first, rejected.error) : settings.write(client, records),
+        );
+      const commit = () => connection.query(sql.commitRecords(this.tables));
+      await (isRejected ? call().then(commit) : this.watch.run(call, commit));
       const elapsedMs = systemClock.now() - beganMs;
       return { type: 'committed', answers, written: isRejected ? 0 : count, elapsedMs, serverTimeoutMs };
     } catch (cause) {

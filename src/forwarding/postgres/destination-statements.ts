@@ -5,12 +5,16 @@
 import { randomBytes } from 'node:crypto';
 import { DURABLE } from '../../platform/postgres/index.js';
 import { hashKey } from '../core/index.js';
-import { GUARD } from './failures.js';
+import { GUARD, OTHER_TABLE } from './failures.js';
+import type { KnownTable } from './lost-rows.js';
 import type { Settings } from './options.js';
 import { type Change, PLACE, VERSION } from './rows.js';
 
 /** The advisory lock that lets several processes create the table at once: "isthmus" in ASCII. */
 const CREATION_LOCK = 0x697374686d7573n;
+
+/** The `name` of the rows that remember the tables of a copy, whose name is their `source`. No copy can have it. */
+const OF_TABLES = '';
 
 export class DestinationStatements {
   readonly table: string;
@@ -73,6 +77,53 @@ export class DestinationStatements {
   /** One statement has one snapshot. So the first rows of another process are never seen without its place. */
   findRowWithoutPlace(quotedTable: string): string {
     return `SELECT 1 FROM ${quotedTable} WHERE NOT EXISTS (${this.findPlace()}) LIMIT 1`;
+  }
+
+  begin(): string {
+    return this.#begin;
+  }
+
+  describeTables(names: readonly string[]): string {
+    return `SELECT given, format('%I.%I', nspname, relname) AS name, own.oid::text AS oid, (
+        SELECT min(part.oid::regclass::text) FROM pg_class AS part, pg_class AS windows
+        WHERE part.oid IN (SELECT relid FROM pg_partition_tree(own.oid) UNION ALL SELECT own.oid)
+          AND part.relkind = 'r' AND part.relpersistence = 'u'
+          AND windows.oid = '${this.table}'::regclass AND windows.relpersistence = 'p'
+      ) AS unlogged
+      FROM unnest(ARRAY[${names.map(this.literal).join()}]::text[]) AS given
+      JOIN pg_class AS own ON own.oid = to_regclass(given) AND own.relkind IN ('r', 'p')
+      JOIN pg_namespace AS namespace ON namespace.oid = own.relnamespace
+      ORDER BY name`;
+  }
+
+  /** The row of the place is never updated, so its `xmin` names the transaction that has inserted it. */
+  describeProgress(): string {
+    const own = `FROM ${this.table} WHERE name = ${this.#name}`;
+    return `SELECT (SELECT tableoid::text || '/' || xmin::text ${own} AND source = '${PLACE}') AS origin,
+      EXISTS (SELECT ${own} AND source <> '${PLACE}') AS "hasWindows",
+      (SELECT state FROM ${this.table} WHERE name = '${OF_TABLES}' AND source = ${this.#name}) AS remembered`;
+  }
+
+  /** An earlier table that was only renamed still has its rows. */
+  findLostRows(quotedTable: string, earlierOid: string): string {
+    return `SELECT 1 WHERE NOT EXISTS (SELECT FROM ${quotedTable})
+      AND NOT EXISTS (SELECT FROM pg_class WHERE oid = ${this.literal(earlierOid)}::oid)`;
+  }
+
+  rememberTables(state: string): string {
+    return `INSERT INTO ${this.table} (name, source, version, state, seen_at_ms)
+      VALUES ('${OF_TABLES}', ${this.#name}, ${VERSION}, ${this.literal(state)}, 0)
+      ON CONFLICT (name, source) DO UPDATE SET state = excluded.state`;
+  }
+
+  /**
+   * Like `commitSwap`, but fails if another table has the name of a known one. A check before `write` would come too early,
+   * because `write` can wait for the lock of the migration that replaces its table.
+   */
+  commitRecords(tables: readonly KnownTable[]): string {
+    if (tables.length === 0) return this.commitSwap();
+    const isOther = tables.map(({ name, oid }) => `to_regclass(${this.literal(name)})::oid IS DISTINCT FROM ${oid}`);
+    return `SELECT current_setting('${OTHER_TABLE}') WHERE ${isOther.join(' OR ')}; ${this.commitSwap()}`;
   }
 
   /** `transaction_timeout` exists from PostgreSQL 17 on. Its text, such as `2s`, is a valid interval. */

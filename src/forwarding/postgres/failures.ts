@@ -19,6 +19,8 @@ export class Disconnected extends Error {}
 
 /** The name of the cursor that guards a transaction against the host's own COMMIT and ROLLBACK. */
 export const GUARD = 'isthmus_transaction';
+/** A setting that does not exist. A commit asks for it, and so fails, if a table of `startsEmpty` was replaced. */
+export const OTHER_TABLE = 'isthmus_other_table';
 export const KEEP_TRANSACTION = 'must not commit or roll back the transaction';
 
 const LOCK_TIMEOUT = '55P03';
@@ -133,6 +135,10 @@ export function isTypicalOfStatement(error: unknown): boolean {
 
 export function isOfGuard(error: unknown): boolean {
   return serverErrorOf(error)?.message.includes(GUARD) === true;
+}
+
+export function isOfOtherTable(error: unknown): boolean {
+  return serverErrorOf(error)?.message.includes(OTHER_TABLE) === true;
 }
 
 /** Replaces an error that only follows from a broken rule of `write` with one that names the rule. */

@@ -15,18 +15,19 @@ interface QueryObject {
 
 /**
  * Calls a function of the host with a client that works only during the call. Even correct code needs that: if one branch of a
- * `Promise.all` fails, the other branches go on after the rollback.
+ * `Promise.all` fails, the other branches go on after the rollback. Returns the number of its queries.
  */
 export async function withGuardedClient(
   client: pg.PoolClient,
   name: string,
   work: (client: pg.PoolClient) => unknown,
-): Promise<void> {
+): Promise<number> {
   const broken = (rule: string): Error => new IsthmusError('invalidOperation', `${name} ${rule}`);
   let isOver = false;
   // `pg` rejects a query before it learns the new status of the transaction.
   let hasTriedCommit = false;
   let running = 0;
+  let sent = 0;
   // Older versions of `pg` have no `getTransactionStatus`.
   let status: string | undefined;
   const onReady = (message: { readonly status?: string } | undefined): void => {
@@ -50,6 +51,7 @@ export async function withGuardedClient(
   const query = (...given: unknown[]): unknown => {
     if (isOver) return refuse(client, given, broken('has ended, so its client takes no more queries'));
     if (hasEndedTransaction()) return refuse(client, given, broken(KEEP_TRANSACTION));
+    sent++;
     const passed = given.map((value) => (isCallback(value) ? watched(value) : value));
     const result = Reflect.apply(client.query, client, passed);
     if (typeof result?.then === 'function') {
@@ -72,6 +74,7 @@ export async function withGuardedClient(
     client.connection?.off('readyForQuery', onReady);
   }
   if (running > 0) throw broken('must await each of its queries');
+  return sent;
 }
 
 const isCallback = (value: unknown): value is Callback => typeof value === 'function';

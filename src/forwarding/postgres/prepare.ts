@@ -6,15 +6,23 @@ import { BorrowedConnection } from './borrowed-connection.js';
 import type { DestinationStatements } from './destination-statements.js';
 import { textOf } from './failures.js';
 import { checkProgress } from './lost-progress.js';
+import { checkTables, type KnownTable } from './lost-rows.js';
 import { type Settings, type StoredShard, sameDatabase } from './options.js';
 import { changesOf, type Place, type Row, windowsOf } from './rows.js';
+
+interface Prepared {
+  readonly stored: StoredShard[];
+  /** For each pool. */
+  readonly tables: readonly (readonly KnownTable[])[];
+}
 
 /** No database commits until all have passed, so a list of pools that is refused changes nothing. */
 export async function prepare<Item>(
   pools: readonly pg.Pool[],
   sql: DestinationStatements,
   settings: Settings<Item>,
-): Promise<StoredShard[]> {
+): Promise<Prepared> {
+  const tables: (readonly KnownTable[])[] = [];
   const connections: BorrowedConnection[] = [];
   const lowest = new Map<string, bigint>();
   try {
@@ -26,6 +34,9 @@ export async function prepare<Item>(
         const position = positionOf(window, place);
         if (position <= (lowest.get(window.source) ?? position)) lowest.set(window.source, position);
       }
+      const explain = (error: unknown) =>
+        error instanceof IsthmusError ? Promise.reject(error) : failing(index)(error);
+      tables.push(await checkTables(connection, sql, settings, place).catch(explain));
     }
     for (const [index, connection] of connections.entries())
       await connection.query(sql.commitSwap()).catch(failing(index));
@@ -35,7 +46,7 @@ export async function prepare<Item>(
   } finally {
     for (const connection of connections) connection.release();
   }
-  return Array.from(lowest, ([source, position]) => ({ source, position }));
+  return { stored: Array.from(lowest, ([source, position]) => ({ source, position })), tables };
 }
 
 async function prepareOne<Item>(

@@ -1,0 +1,81 @@
+/**
+ * Progress without rows means that the rows were lost. An empty table alone proves nothing: `write` can filter all records, and a
+ * reader can delete rows. So a row of `isthmus_windows` remembers which tables the progress belongs to.
+ */
+import { IsthmusError, show } from '../../modules/errors.js';
+import type { BorrowedConnection } from './borrowed-connection.js';
+import type { DestinationStatements } from './destination-statements.js';
+import type { Settings } from './options.js';
+import type { Place } from './rows.js';
+
+/** A table of `startsEmpty`. A view is none, because it has no rows of its own. */
+export interface KnownTable {
+  /** Quoted, and with its schema. */
+  readonly name: string;
+  readonly oid: string;
+}
+
+interface TableRow extends KnownTable {
+  readonly given: string;
+  /** The table, or one of its partitions, that is unlogged although the progress is logged. */
+  readonly unlogged: string | null;
+}
+
+interface ProgressRow {
+  /** It changes when the progress is deleted, restored from a dump or replicated logically. The oids then mean nothing. */
+  readonly origin: string | null;
+  readonly hasWindows: 't' | 'f';
+  readonly remembered: string | null;
+}
+
+/** The stored form. `oids` has the names of `KnownTable` as its keys. */
+interface Remembered {
+  readonly origin: string | null;
+  readonly oids: Readonly<Record<string, string>>;
+}
+
+type Connection = Pick<BorrowedConnection, 'query'>;
+type TableSettings = Pick<Settings<unknown>, 'name' | 'startsEmpty'>;
+
+const REFILL = 'see docs/library/postgres.md#lost-rows';
+
+/** Call this in a transaction. Throws if a table has lost its rows, or would lose them in a crash. Otherwise remembers the tables. */
+export async function checkTables(
+  connection: Connection,
+  sql: DestinationStatements,
+  { name, startsEmpty = [] }: TableSettings,
+  { index }: Place,
+): Promise<readonly KnownTable[]> {
+  const tables = startsEmpty.length === 0 ? [] : await connection.query<TableRow>(sql.describeTables(startsEmpty));
+  const [progress] = await connection.query<ProgressRow>(sql.describeProgress());
+  const { origin = null, hasWindows, remembered = null } = progress ?? {};
+  const before = remembered === null ? undefined : (JSON.parse(remembered) as Remembered);
+  const earlierOids = hasWindows === 't' && before?.origin === origin ? before.oids : {};
+  for (const table of tables) {
+    const subject = `the table ${show(table.given)} of startsEmpty in the database of pool ${index}`;
+    if (table.unlogged !== null) throw unlogged(subject, table.unlogged);
+    const earlierOid = earlierOids[table.name] ?? table.oid;
+    if (earlierOid === table.oid) continue;
+    if ((await connection.query(sql.findLostRows(table.name, earlierOid))).length > 0) throw recreated(subject, name);
+  }
+  const now: Remembered = { origin, oids: Object.fromEntries(tables.map((table) => [table.name, table.oid])) };
+  const isNeeded = tables.length > 0 || before !== undefined;
+  if (isNeeded && JSON.stringify(now) !== remembered) await connection.query(sql.rememberTables(JSON.stringify(now)));
+  return tables.map((table) => ({ name: table.name, oid: table.oid }));
+}
+
+function unlogged(subject: string, table: string): IsthmusError {
+  const problem = `${subject} is unlogged, so a crash of the server would delete its rows, and keep the progress`;
+  const remedy =
+    `Run ALTER TABLE ${table} SET LOGGED. If its rows may be lost, leave the table out of startsEmpty. ` +
+    `If a crash has emptied it already, ${REFILL}`;
+  return new IsthmusError('invalidState', `${problem}. ${remedy}`);
+}
+
+function recreated(subject: string, name: string): IsthmusError {
+  const problem = `${subject} was dropped and created again, and is empty, but the name ${show(name)} has progress`;
+  const remedy =
+    'Put its rows back. If it is meant to be empty, start once without it in startsEmpty. ' +
+    `To copy its records again, ${REFILL}`;
+  return new IsthmusError('invalidState', `${problem}, so its earlier rows would stay missing. ${remedy}`);
+}
