@@ -7,7 +7,8 @@ import type { Layout } from '../../../modules/layout/index.js';
 import { getOrCreate, Sequence } from '../../../platform/index.js';
 import { entryChecksum } from '../../core/replication/index.js';
 import type { StoredEntry } from '../../ports/index.js';
-import type { SegmentRecord } from './format.js';
+import type { LeftDelivery, SegmentRecord } from './format.js';
+import { LeftDeliveryWatch } from './left-delivery.js';
 import { OpenDeliveries } from './open-deliveries.js';
 import type { Subscription } from './subscription.js';
 import { indexAfter, type TopicState, type TopicStore } from './topic-store.js';
@@ -36,6 +37,7 @@ export class ConsumerProgress {
   private readonly checks = new Sequence();
   /** Counts the steps back. The positions from before one may belong to other entries. */
   private rewinds = 0;
+  private left: LeftDelivery | undefined;
 
   private constructor(
     private readonly topic: TopicStore,
@@ -43,13 +45,15 @@ export class ConsumerProgress {
     readonly generation: number,
     private layout: Layout,
     private prunedEntries: number,
+    private readonly watch: LeftDeliveryWatch,
   ) {}
 
   static async open(topic: TopicStore, subscription: Subscription): Promise<ConsumerProgress> {
-    const { generation, next } = await subscription.open();
+    const { generation, next, left } = await subscription.open();
     const { layout, prunedEntries = 0 } = await topic.state();
     const values = await topic.records.read(topic.segmentKeys(layout));
-    const progress = new ConsumerProgress(topic, subscription, generation, layout, prunedEntries);
+    const watch = new LeftDeliveryWatch({ topic: topic.name, subscription: subscription.name }, left);
+    const progress = new ConsumerProgress(topic, subscription, generation, layout, prunedEntries, watch);
     for (const segmentId of layout.segments.keys()) {
       const [acknowledged, start] = [next[segmentId] ?? 0, values.get(topic.keys.segment(segmentId))?.start];
       // A segment was pruned between the two reads.
@@ -129,6 +133,7 @@ export class ConsumerProgress {
     return (withEarlier) => {
       this.deliveries.close(delivery);
       if (withEarlier) this.deliveries.closeAll(({ number }) => number < delivery.number);
+      this.left = this.watch.afterAcknowledgement(this.deliveries, delivery.number);
       return this.store();
     };
   }
@@ -147,7 +152,7 @@ export class ConsumerProgress {
     for (const { segmentId } of kept) await this.verify(segmentId, topic.segmentIn(values, segmentId, this.generation));
     if (this.rewinds !== rewinds) return this.store();
     const positions = Object.fromEntries(kept.map(({ segmentId, next }) => [segmentId, next]));
-    if (!(await subscription.acknowledge(this.generation, positions))) throw subscription.removedError();
+    if (!(await subscription.acknowledge(this.generation, positions, this.left))) throw subscription.removedError();
     if (this.rewinds !== rewinds) return;
     for (const { place, next } of kept) place.acknowledged = Math.max(place.acknowledged, next);
   }

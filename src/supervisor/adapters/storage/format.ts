@@ -61,7 +61,16 @@ export interface SegmentRecord extends OfTopic, LogRecord {
   readonly receipts?: readonly string[];
 }
 
+/** The first delivery of a consumer that has acknowledged only later ones. */
+export interface LeftDelivery {
+  readonly segmentId: number;
+  /** The index of its first entry. */
+  readonly from: number;
+}
+
 export interface SubscriptionRecord extends OfTopic {
+  /** As of the latest acknowledgement of a consumer. */
+  readonly left?: LeftDelivery | undefined;
   /** How often consumers have advanced it. */
   readonly acknowledgements?: number;
   /** True if the topic had deleted entries before the subscription was created. */

@@ -30,6 +30,17 @@ export class OpenDeliveries {
     this.open.delete(delivery);
   }
 
+  /** The first delivery of the consumer, while it is open. */
+  get first(): OpenDelivery | undefined {
+    const [oldest] = this.open;
+    return oldest?.number === 0 ? oldest : undefined;
+  }
+
+  /** True if a delivery before the delivery `number` is open, and begins at this entry. */
+  hasOpenBefore(number: number, { segmentId, from }: Pick<OpenDelivery, 'segmentId' | 'from'>): boolean {
+    return this.open.values().some((one) => one.number < number && one.segmentId === segmentId && one.from === from);
+  }
+
   closeAll(isClosed: (delivery: OpenDelivery) => boolean): void {
     for (const delivery of this.open) if (isClosed(delivery)) this.open.delete(delivery);
   }

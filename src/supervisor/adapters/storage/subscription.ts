@@ -1,6 +1,13 @@
 /** Stores how far a consumer or a replicator has acknowledged each segment. */
 import { show } from '../../../modules/errors.js';
-import { aheadKey, type Key, type SubscriptionKind, type SubscriptionRecord, type TopicRecord } from './format.js';
+import {
+  aheadKey,
+  type Key,
+  type LeftDelivery,
+  type SubscriptionKind,
+  type SubscriptionRecord,
+  type TopicRecord,
+} from './format.js';
 import { hasDeleted, noteRemoval, rolesKey } from './switch-roles.js';
 import type { TopicStore } from './topic-store.js';
 
@@ -16,7 +23,7 @@ export class Subscription {
   constructor(
     private readonly topic: TopicStore,
     private readonly kind: SubscriptionKind,
-    private readonly name: string,
+    readonly name: string,
   ) {
     this.key = topic.keys.subscription(kind, name);
   }
@@ -31,7 +38,7 @@ export class Subscription {
   }
 
   /** Acknowledges the entries before the given index of each segment. Returns false if the subscription was removed. */
-  acknowledge(generation: number, next: Readonly<Record<number, number>>): Promise<boolean> {
+  acknowledge(generation: number, next: Readonly<Record<number, number>>, left?: LeftDelivery): Promise<boolean> {
     return this.topic.records.update([this.key], (transaction) => {
       const stored = transaction.get(this.key);
       if (stored === undefined) return false;
@@ -39,7 +46,12 @@ export class Subscription {
       const moved = Object.entries(next).filter(([segmentId, index]) => index > (stored.next[Number(segmentId)] ?? 0));
       const counted = this.kind === 'consumers' &&
         moved.length > 0 && { acknowledgements: (stored.acknowledgements ?? 0) + 1 };
-      transaction.put(this.key, { ...stored, ...counted, next: { ...stored.next, ...Object.fromEntries(moved) } });
+      transaction.put(this.key, {
+        ...stored,
+        ...counted,
+        left,
+        next: { ...stored.next, ...Object.fromEntries(moved) },
+      });
       return true;
     });
   }

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { memoryStorage } from 'isthmus/adapters/memory';
 import type { Consumer, Delivery } from 'isthmus/adapters/storage';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { storeIn } from '../../../../src/testing/copy-suite.js';
 import { brokerOn, byKey, drain, intercepted, numbered, upTo } from '../../../support/storage.js';
 
@@ -156,4 +156,48 @@ it('a delivery that a switch has acknowledged is no longer open', async () => {
   await lock.close();
   expect(await drain(consumer)).toEqual([2, 3]);
   expect(await drain(await topic.subscribe('s'))).toEqual([]);
+});
+
+describe('a job that runs again and again', () => {
+  /** Runs the job three times, with 250 new messages each. Returns what each run has printed. */
+  async function printedBy(acknowledge: (deliveries: Delivery[], run: number) => Promise<unknown>, segments = 1) {
+    const { topic, send } = await stage(segments);
+    const print = vi.spyOn(console, 'error').mockImplementation(() => undefined);
+    onTestFinished(() => print.mockRestore());
+    const printed: unknown[][] = [];
+    for (const run of upTo(3)) {
+      await send(250 * run, 250);
+      await acknowledge(await receiveAll(await topic.subscribe('s', { maxEntries: 20 })), run);
+      await topic.prune();
+      printed.push(print.mock.calls.splice(0).flat());
+    }
+    return printed;
+  }
+
+  async function inTurn(deliveries: readonly Delivery[]): Promise<void> {
+    for (const { acknowledge } of deliveries) await acknowledge();
+  }
+
+  it.each([
+    ['its last delivery', 1, (all: Delivery[]) => inTurn(all.slice(-1))],
+    ['the last delivery of several segments', 4, (all: Delivery[]) => inTurn(all.slice(-1))],
+    ['each third delivery', 1, (all: Delivery[]) => inTurn(all.filter((_, i) => i % 3 === 2))],
+  ])('is told of withEarlier from its second run on, if it acknowledges only %s', async (_, segments, acknowledge) => {
+    const told = [expect.stringMatching(/subscription "s": .*withEarlier/)];
+    expect(await printedBy(acknowledge, segments)).toEqual([[], told, told]);
+  });
+
+  it.each<[string, Parameters<typeof printedBy>[0]]>([
+    ['follows that advice', async (all) => all.at(-1)?.acknowledge({ withEarlier: true })],
+    ['acknowledges each delivery', inTurn],
+    ['acknowledges each delivery in the opposite order', (all) => inTurn(all.toReversed())],
+    ['acknowledges nothing', async () => undefined],
+    ['fails once at its first delivery', (all, run) => inTurn(run === 0 ? all.slice(1) : all)],
+    [
+      'is killed while its parallel workers are out of order',
+      (all) => inTurn([1, 0, 3].flatMap((i) => all.slice(i, i + 1))),
+    ],
+  ])('is told nothing if it %s', async (_, acknowledge) => {
+    expect(await printedBy(acknowledge)).toEqual([[], [], []]);
+  });
 });
