@@ -29,6 +29,7 @@ export function arbCursorRecord(): fc.Arbitrary<CursorRecord> {
       | 'remoteCreatedAtMs'
       | 'searchedTo'
       | 'noted'
+      | 'kept'
       | 'beganAtMs'
       | 'floors'
       | 'copyRun'

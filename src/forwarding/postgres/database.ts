@@ -16,10 +16,10 @@ import {
   textOf,
 } from './failures.js';
 import { checkProgress, explainMissingTable } from './lost-progress.js';
-import { checkTables, type KnownTable } from './lost-rows.js';
+import { checkTables } from './lost-rows.js';
 import type { Settings } from './options.js';
 import { areSame, expectedChanges, type Plan, planOf, sourcesOf } from './plan.js';
-import { isSwapped, PLACE, type Place, type Row, type SwappedRow } from './rows.js';
+import { isSwapped, type KnownTable, PLACE, type Place, type Row, type SwappedRow } from './rows.js';
 
 /** A record for which `write` has just failed alone. */
 export interface Rejected<Item> {

@@ -6,9 +6,8 @@ import { randomBytes } from 'node:crypto';
 import { DURABLE } from '../../platform/postgres/index.js';
 import { hashKey } from '../core/index.js';
 import { GUARD, OTHER_TABLE } from './failures.js';
-import type { KnownTable } from './lost-rows.js';
 import type { Settings } from './options.js';
-import { type Change, PLACE, VERSION } from './rows.js';
+import { type Change, type KnownTable, PLACE, VERSION } from './rows.js';
 
 /** The advisory lock that lets several processes create the table at once: "isthmus" in ASCII. */
 const CREATION_LOCK = 0x697374686d7573n;

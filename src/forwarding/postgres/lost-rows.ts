@@ -6,14 +6,7 @@ import { IsthmusError, show } from '../../modules/errors.js';
 import type { BorrowedConnection } from './borrowed-connection.js';
 import type { DestinationStatements } from './destination-statements.js';
 import type { Settings } from './options.js';
-import type { Place } from './rows.js';
-
-/** A table of `startsEmpty`. A view is none, because it has no rows of its own. */
-export interface KnownTable {
-  /** Quoted, and with its schema. */
-  readonly name: string;
-  readonly oid: string;
-}
+import type { KnownTable, Place } from './rows.js';
 
 interface TableRow extends KnownTable {
   readonly given: string;

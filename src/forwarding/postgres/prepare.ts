@@ -6,9 +6,9 @@ import { BorrowedConnection } from './borrowed-connection.js';
 import type { DestinationStatements } from './destination-statements.js';
 import { textOf } from './failures.js';
 import { checkProgress } from './lost-progress.js';
-import { checkTables, type KnownTable } from './lost-rows.js';
+import { checkTables } from './lost-rows.js';
 import { type Settings, type StoredShard, sameDatabase } from './options.js';
-import { changesOf, type Place, type Row, windowsOf } from './rows.js';
+import { changesOf, type KnownTable, type Place, type Row, windowsOf } from './rows.js';
 
 interface Prepared {
   readonly stored: StoredShard[];

@@ -26,6 +26,13 @@ export interface Place {
   readonly count: number;
 }
 
+/** A table of `startsEmpty`. A view is none, because it has no rows of its own. */
+export interface KnownTable {
+  /** Quoted, and with its schema. */
+  readonly name: string;
+  readonly oid: string;
+}
+
 const stateOf = ({ index, count }: Place): string => `pool ${index} of ${count}`;
 
 /** Throws if the rows have a later format, or were written for another place. */

@@ -253,6 +253,10 @@ it('a new process stops as ahead if a restored cluster has grown past its old en
   await stage.send(200);
   const copier = stage.copy();
   expect(await stage.verdict()).toEqual(EXACT);
+  // The mark of the last record follows the record within a second. Its offset comes before the 54 bits of its time.
+  const hasMark = `select from isthmus_windows where source like 'kafka:/last/%'
+    and div(substring(state from '\\d{19,}')::numeric, 2::numeric ^ 54) % (2::numeric ^ 64) = 499`;
+  await expect.poll(() => stage.query(hasMark)).toHaveLength(1);
   await end(copier.child);
   await whileStopped(() => replace(dataFolder, `${dataFolder}-restarted`));
   await stage.send(400, { codec: 'gzip' });

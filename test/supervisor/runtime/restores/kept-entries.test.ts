@@ -3,6 +3,7 @@ import {
   createSupervisor,
   directRemote,
   type EntrySource,
+  formatLayout,
   joinBuffers,
   readEntry,
   type SupervisedCluster,
@@ -89,8 +90,10 @@ describe('a failover of the destination', () => {
     await advance(60);
     const failOver = remote.backUp();
     await write(100);
-    await ports.layoutHost().segments.seal([0]);
-    await ports.layoutHost().store.commit(log.layout.epoch, splitSegment(log.layout, 0, { nowMs: Date.now() }));
+    await log.transaction(async (change) => {
+      await change({ type: 'seal', segmentIds: [0] });
+      await change({ type: 'layout', layout: formatLayout(splitSegment(log.layout, 0, { nowMs: Date.now() })) });
+    });
     await advance(5);
     await prune();
     failOver();
