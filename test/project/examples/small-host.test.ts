@@ -44,7 +44,8 @@ it('the small host prunes a sealed segment only when its consumers and its desti
   const [east, west] = [await openLog(), await openLog()];
   const { supervisor, advance, eventsOf } = supervise([clusterOf('east', east), clusterOf('west', west)], SETTINGS);
   const isKeptByPrune = async (segmentId: number) => {
-    await advance(5_000);
+    // A segment stays until its copies have outlasted the lag of a replica.
+    await advance(90_000);
     await supervisor.prune();
     return east.segments.has(segmentId);
   };

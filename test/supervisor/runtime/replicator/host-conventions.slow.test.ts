@@ -34,7 +34,7 @@ const numbersIn = (topic: MemoryTopic) =>
 async function replicate(source: EntrySource, remote: RemoteTopic, segmentIds: readonly number[], more = {}) {
   const replicator = createReplicator(
     { source, remote, cursors: topicOn('none', 1).cursors('west'), ...more },
-    { codecs: {}, ...more },
+    { codecs: {}, maxReplicaLagMs: 0, ...more },
   );
   const events: ReplicatorEvent[] = [];
   const listening = (async () => {

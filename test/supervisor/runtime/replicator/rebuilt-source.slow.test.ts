@@ -55,7 +55,7 @@ it.each(['a', 'b'])('a running replicator stops if the topic is created again on
     },
     cursors: source.cursors('b'),
   };
-  const replicator = createReplicator(ports, { codecs, cursorDelayMs: 0 });
+  const replicator = createReplicator(ports, { codecs, maxReplicaLagMs: 0, cursorDelayMs: 0 });
   replicator.start();
   await until(() => source.backlog(0, 'b') === 0);
   expect(replicator.status()).toMatchObject({ state: 'running' });
@@ -97,7 +97,10 @@ it.each([
       return true;
     },
   };
-  const replicator = createReplicator({ source, remote: remote.remote('a'), cursors }, { codecs, cursorDelayMs: 0 });
+  const replicator = createReplicator(
+    { source, remote: remote.remote('a'), cursors },
+    { codecs, maxReplicaLagMs: 0, cursorDelayMs: 0 },
+  );
   replicator.start();
   await replaced.promise;
   await new Promise(setImmediate);
@@ -120,7 +123,7 @@ describe.each(['window', 'readBack'] as const)('a rebuilt source, with %s dedup'
       for (const source of [first, second]) {
         const cursors = (cursorsWere === 'kept' ? first : source).cursors('b');
         const ports = { source: source.source('b'), remote: remote.remote('a', { dedup }), cursors };
-        const replicator = createReplicator(ports, { codecs, cursorDelayMs: 0 });
+        const replicator = createReplicator(ports, { codecs, maxReplicaLagMs: 0, cursorDelayMs: 0 });
         replicator.start();
         await until(() => source.backlog(0, 'b') === 0);
         await replicator.stop();
@@ -136,7 +139,10 @@ describe('a classic source topic that was created again, with the cursors of the
     new MemoryTopic({ cluster: 'b', layout: createLayout({ segments: 1, buckets: 1, nowMs: 1 }) });
 
   function replicate(source: MemoryTopic, remote: RemoteTopic, cursors: CursorStore): Replicator {
-    const replicator = createReplicator({ source: source.source('b'), remote, cursors }, { codecs, cursorDelayMs: 0 });
+    const replicator = createReplicator(
+      { source: source.source('b'), remote, cursors },
+      { codecs, maxReplicaLagMs: 0, cursorDelayMs: 0 },
+    );
     replicator.start();
     return replicator;
   }
@@ -237,7 +243,7 @@ it('after a classic remote topic is recreated, a restarted replicator does not d
   const replicate = async (remote: MemoryTopic, store: CursorStore, isDone: () => boolean) => {
     const { holds: _, ...port } = remote.remote('a', { dedup: 'readBack' });
     const ports = { source: source.source('b'), remote: port, cursors: store };
-    const replicator = createReplicator(ports, { codecs, cursorDelayMs: 0, stopTimeoutMs: 10 });
+    const replicator = createReplicator(ports, { codecs, maxReplicaLagMs: 0, cursorDelayMs: 0, stopTimeoutMs: 10 });
     replicator.start();
     await until(isDone);
     await replicator.stop();

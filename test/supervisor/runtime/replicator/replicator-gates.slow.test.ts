@@ -55,7 +55,7 @@ function replicate(
 ): Replicator {
   const replicator = createReplicator(
     { source: a.source('b'), remote, cursors: a.cursors('b'), ...ports },
-    { codecs, retryInitialMs: 1, cursorDelayMs: 1, ...options },
+    { codecs, maxReplicaLagMs: 0, retryInitialMs: 1, cursorDelayMs: 1, ...options },
   );
   running.push(replicator);
   replicator.start();
@@ -388,7 +388,7 @@ describe('pause and rate limit', () => {
     produce(a, 0, 1);
     const replicator = createReplicator(
       { source: a.source('b'), remote: b.remote('a'), cursors: a.cursors('b') },
-      { codecs, cursorDelayMs: 1 },
+      { codecs, maxReplicaLagMs: 0, cursorDelayMs: 1 },
     );
     running.push(replicator);
     replicator.pause();
@@ -418,7 +418,7 @@ describe('pause and rate limit', () => {
     const slow = replicate(a, b, { ports, options });
     const quick = createReplicator(
       { source: c.source('b'), remote: d.remote('c'), cursors: c.cursors('b'), ...ports },
-      { codecs, cursorDelayMs: 0 },
+      { codecs, maxReplicaLagMs: 0, cursorDelayMs: 0 },
     );
     running.push(quick);
     quick.start();
