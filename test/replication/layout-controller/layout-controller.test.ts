@@ -82,7 +82,7 @@ describe('two layout controllers', () => {
     const [a, b] = [new MemoryTopic({ cluster: 'a', layout }), new MemoryTopic({ cluster: 'b', layout })];
     const replicator = createReplicator(
       { source: a.source('b'), remote: b.remote('a'), cursors: a.cursors('b') },
-      { codecs: {}, cursorDelayMs: 1 },
+      { codecs: {}, maxReplicaLagMs: 0, cursorDelayMs: 1 },
     );
     onTestFinished(() => replicator.stop());
     replicator.pause();
