@@ -2,6 +2,7 @@
 
 export { Fifo } from '../../../modules/fifo.js';
 export * from './continuity/decision.js';
+export * from './continuity/deleted-remote.js';
 export * from './continuity/facts.js';
 export * from './continuity/forgotten-sources.js';
 export * from './continuity/heirs.js';
@@ -36,9 +37,11 @@ export {
 export * from './cursor/cursor-json.js';
 export * from './cursor/cursor-record.js';
 export { buffersChecksum, deletedAt, type Evidence, entryChecksum, publishTimeOf } from './cursor/evidence.js';
+export * from './cursor/kept-entries.js';
 export * from './cursor/losses.js';
 export { OWED_LEDGERS, owedIn } from './cursor/owed-entries.js';
 export { areParentsDrained, hasStartedChild } from './cursor/parent-gate.js';
+export * from './cursor/replica-lag.js';
 export * from './cursor/reset.js';
 export * from './cursor/restores.js';
 export * from './cursor/sharing.js';

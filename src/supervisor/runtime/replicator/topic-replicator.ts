@@ -19,18 +19,22 @@ import {
 } from '../../../platform/index.js';
 import {
   ACCEPTED_ID,
+  afterRemoteDeletion,
   areParentsDrained,
   copyOfCounters,
   countLoss,
+  cursorsIntoDeleted,
   FirstNewSegment,
   layoutVerdict,
   mayBeRestored,
+  REPLICA_LAG_MS,
   type Rewinds,
   recordOf,
   replacedRemoteReport,
   resumedRecord,
   type Takeover,
   takeoverOf,
+  withoutEndedReport,
 } from '../../core/replication/index.js';
 import type { Clock, CursorRecord, RemoteTopicLayout, SchemaTranslator } from '../../ports/index.js';
 import { CopyFreeParts } from '../recovery/copy-free-parts.js';
@@ -89,8 +93,8 @@ export class TopicReplicator implements Run {
   private sourceLayout: Layout | undefined;
   private firstSourceEpoch: number | undefined;
   private remoteLayout: RemoteTopicLayout | undefined;
-  /** Undefined once they are compared with the cursors. A remote with dedup windows needs no report, because it is refilled. */
-  private firstLayouts: FirstLayouts | undefined;
+  /** Undefined once they are compared with the cursors. */
+  private firstLayouts: FirstLayouts | undefined = {};
   private readonly tasks: BackgroundTasks;
   private readonly clock: Clock;
   private readonly context: SegmentContext;
@@ -122,7 +126,6 @@ export class TopicReplicator implements Run {
     this.clock = clock;
     this.routing = options.move && new MoveRouting(options.move);
     this.tasks = new BackgroundTasks();
-    this.firstLayouts = remote.supports.dedup === 'readBack' ? {} : undefined;
     this.pacing = new Pacing(clock, () => this.isIdle, ports.cursors.shared?.isActive);
     this.host = {
       source,
@@ -165,6 +168,7 @@ export class TopicReplicator implements Run {
       source,
       remote,
       cursors: this.ownership.cursors,
+      loadUnwatched: () => ports.cursors.load(),
       areCursorsOnRemote: ports.cursors.isOnRemote === true,
       schemas: ports.schemas ?? (remote.numbersSchemas ? MISSING_TRANSLATOR : undefined),
       slowPath,
@@ -175,6 +179,8 @@ export class TopicReplicator implements Run {
       clock,
       random: this.host.random,
       options,
+      // If a restore of the remote takes the cursors back, only a subscription that has kept up with them shows that.
+      maxReplicaLagMs: ports.cursors.isOnRemote ? 0 : (options.maxReplicaLagMs ?? REPLICA_LAG_MS),
       counters: this.shared.counters,
       chunkTurns: new Map(),
       trace: options.trace,
@@ -191,6 +197,10 @@ export class TopicReplicator implements Run {
       wentBack: (segmentId, rewinds) => this.run(segmentId, this.rewind(segmentId, rewinds)),
       notice: (segmentId, notice) => this.shared.emit({ segmentId, ...notice }),
       failed: (segmentId, error) => this.shared.emit({ type: 'failed', segmentId, error, willRetry: true }),
+      checked: (covered, beganAtMs) => {
+        if (this.hasFoundRestore) return;
+        for (const [segmentId, record] of covered) this.segments.get(segmentId)?.backlog.checked(record, beganAtMs);
+      },
       written: (segmentId, record) => {
         this.records.set(segmentId, record);
         if ((record.losses ?? record.stepBack) !== undefined) this.run(undefined, this.awaitAcceptance());
@@ -321,7 +331,9 @@ export class TopicReplicator implements Run {
       this.continues(source.cluster, this.sourceLayout, layout) ? this.status().segments : [];
     const wait = async (signal: AbortSignal) => {
       const confirmed = (segments: readonly Segment[], layout: Layout) => this.confirmed(segments, layout, signal);
-      await untilReplicated(source, segments, { clock: this.clock, signal }, confirmed);
+      await untilReplicated(source, segments, { clock: this.clock, signal }, confirmed, () =>
+        this.storedProgress.cursorsAhead(),
+      );
       const foundAtMs = () => this.status().losses?.at(-1)?.atMs;
       const knowsAllLosses = this.isStarted && source.claims === undefined;
       if (!knowsAllLosses || foundAtMs() !== undefined) await refuseOpenLosses(this.progressPorts, signal, foundAtMs);
@@ -386,6 +398,21 @@ export class TopicReplicator implements Run {
     return true;
   }
 
+  /** Only the checks of its descendants release a drained segment, so it must not lose them first. */
+  hasReleased(segmentId: number): boolean | undefined {
+    const isDrained = this.hasDrained(segmentId);
+    if (isDrained !== true || !this.source.needsLateAcknowledgements) return isDrained;
+    const lineage = new Set([segmentId]);
+    // The loop also visits the ancestors that it adds.
+    for (const id of lineage) {
+      const segment = this.sourceLayout?.segments.get(id);
+      if (segment === undefined) continue;
+      if (this.segments.get(id)?.backlog.keepsEntries ?? true) return false;
+      for (const parentId of segment.parentIds) lineage.add(parentId);
+    }
+    return true;
+  }
+
   hasDrained(segmentId: number): boolean | undefined {
     if (this.sourceLayout === undefined) return undefined;
     const segment = this.sourceLayout.segments.get(segmentId);
@@ -399,7 +426,8 @@ export class TopicReplicator implements Run {
   private async pollWindows(signal: AbortSignal): Promise<void> {
     for (;;) {
       await this.pacing.interval(POLL_MS.window, signal, undefined, IDLE_POLL_FACTOR);
-      for (const driver of this.segments.values()) driver.checker.poll(false);
+      // While entries are kept, these polls keep their pace, and would take each turn from those that also ask the source.
+      for (const driver of this.segments.values()) driver.checker.poll(driver.backlog.keepsEntries);
     }
   }
 
@@ -445,13 +473,27 @@ export class TopicReplicator implements Run {
     const { source, remote } = Object.assign(this.firstLayouts, seen);
     if (source === undefined || remote === undefined) return;
     const { cursors } = this.ownership;
-    const isSuspected = replacedRemoteReport(source, remote, this.records) !== undefined;
+    const hasWindows = this.ports.remote.supports.dedup === 'window';
+    if (hasWindows && cursorsIntoDeleted(source, remote, this.records).length > 0)
+      return this.leaveDeleted(source, remote);
+    const report = hasWindows ? withoutEndedReport : replacedRemoteReport;
+    const isSuspected = report(source, remote, this.records) !== undefined;
     const stored = isSuspected ? await cursors.load() : undefined;
-    const changed = stored && replacedRemoteReport(source, remote, stored);
+    const changed = stored && report(source, remote, stored);
     if (changed !== undefined) await cursors.write(new Map([[ACCEPTED_ID, changed]]));
     const record = changed ?? stored?.get(ACCEPTED_ID);
     if (record !== undefined) this.context.written(ACCEPTED_ID, record);
     this.firstLayouts = undefined;
+  }
+
+  /** Ends the run, because the segments have the old cursors, with which they would refill the remote. */
+  private async leaveDeleted(source: Layout, remote: RemoteTopicLayout): Promise<void> {
+    const { cursors } = this.ports;
+    this.abandon();
+    // The records keep their sessions. If the write is fenced or overtaken, the next run repeats it.
+    const changes = afterRemoteDeletion(source, remote, await cursors.load());
+    if (changes.size > 0) await cursors.write(changes);
+    this.restart();
   }
 
   private useRemote(layout: RemoteTopicLayout): void {
