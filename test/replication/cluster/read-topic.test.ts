@@ -168,7 +168,8 @@ describe('the gaps of a page', () => {
     write(east, 0, 16);
     await moving.readPage(east, { maxBatches: 1 });
     east.start({}, { west: east.peer('west', { startAt: 'latest' }) });
-    await stage.pass(2_000);
+    await stage.pass(120_000);
+    east.start({}, { west: east.peer('west') });
     write(east, 16, 32);
     await stage.pass(2_000);
     for (const consumer of [moving, staying]) await consumer.readAll(west);

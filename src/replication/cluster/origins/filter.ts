@@ -50,6 +50,11 @@ export function refillBarOf(held: Frontier, goal: Frontier, tag: Tag): Frontier 
   const passed = goal
     .stepsAt(tag)
     .flatMap((end) => stepsIn(last, end.range).filter((step) => !isAfter(end.position, step.position)));
-  const givenUp = held.stepsAt({ ...tag, life: GAP_LIFE });
-  return [...passed, ...givenUp].reduce((bar, step) => bar.with({ origin, ...step }), held);
+  return passed.reduce((bar, step) => bar.with({ origin, ...step }), withGivenUp(held, tag));
+}
+
+/** Lets the messages that are deleted or given up count for all lives, for the keys of this place. */
+export function withGivenUp(held: Frontier, place: OriginPlace): Frontier {
+  const givenUp = held.stepsAt({ ...place, life: GAP_LIFE });
+  return givenUp.reduce((all, step) => all.with({ origin: place.origin, ...step }), held);
 }

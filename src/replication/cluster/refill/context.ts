@@ -1,9 +1,10 @@
 /** What the refills and the comparisons need from the replication. */
 import { Frontier } from '../../../modules/dedup-keys/index.js';
 import type { Layout } from '../../../modules/layout/index.js';
+import type { MessageHashes } from '../../send-queue/index.js';
 import type { ClusterClock } from '../clock.js';
 import type { PeerLink, RefillLoad } from '../link/index.js';
-import type { TopicRule } from '../options.js';
+import type { ClusterFormat, TopicRule } from '../options.js';
 import { type Audience, type Holdings, readHoldings } from '../origins/index.js';
 import { layoutOf, readFacts } from '../records.js';
 import type { ClusterSettings } from '../settings.js';
@@ -37,7 +38,7 @@ export interface RefillContext<Data> {
   readonly access: StoreAccess<Data>;
   readonly settings: ClusterSettings;
   readonly senders: ReadonlyMap<string, RefillPeer<Data>>;
-  sizeOf(data: Data): number;
+  readonly format: ClusterFormat<Data, MessageHashes>;
   /** Of this cluster's own messages, now. */
   audienceOf(topic: string): Audience;
 }

@@ -21,7 +21,7 @@ interface Parts<Data> {
   readonly access: StoreAccess<Data>;
   readonly settings: ClusterSettings;
   readonly store: ClusterStore<Data>;
-  readonly format: { sizeOf(data: Data): number };
+  readonly format: RefillContext<Data>['format'];
   readonly members: {
     names(): readonly string[] | undefined;
     removedNames(): readonly string[];
@@ -48,7 +48,7 @@ export class Refills<Data> {
       access,
       settings,
       senders: topics.peers,
-      sizeOf: (data) => format.sizeOf(data),
+      format,
       audienceOf: (topic) => this.audienceOf(topic),
     };
     if (store.keepsTags !== true) return;

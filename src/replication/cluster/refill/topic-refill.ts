@@ -10,12 +10,15 @@ import type { StoredBatch } from '../../send-queue/index.js';
 import { COPY_BYTES } from '../../send-queue/internal.js';
 import {
   type Audience,
+  decodeWith,
   GAP_LIFE,
   lackedBy,
   newerAudience,
   parseTag,
   placesBefore,
   refillBarOf,
+  type Tag,
+  withGivenUp,
 } from '../origins/index.js';
 import { SegmentWalk, type Visitor } from '../reader/index.js';
 import { readFacts } from '../records.js';
@@ -49,7 +52,7 @@ export interface RefillOutcome {
   readonly withheld?: 'excluded' | 'unknown';
   /** The messages that the peer lacks, and that this cluster cannot send. */
   readonly gaps: readonly OriginPlace[];
-  /** The messages of the peer's own producers that it lacks, and has written past. */
+  /** The last batch of the peer's own producers that it lacks, and has written past. The list is empty otherwise. */
   readonly overtaken: readonly OriginPlace[];
 }
 
@@ -61,6 +64,7 @@ export class TopicRefill<Data> implements Visitor<Data> {
   #audience: Audience | undefined;
   #next = newRequest<Data>();
   readonly #gaps: OriginPlace[] = [];
+  readonly #overtaken: OriginPlace[] = [];
   readonly #reads: TopicReads<Data>;
 
   constructor(
@@ -80,18 +84,20 @@ export class TopicRefill<Data> implements Visitor<Data> {
     const shown = await this.#askForFrontier();
     this.#confirmed = frontierOf(shown, had.topic);
     this.#planned = this.#confirmed;
-    if (lackedBy(this.#confirmed, had.frontier, origin).length === 0) return this.#outcome();
+    const outcome = { gaps: this.#gaps, overtaken: this.#overtaken };
+    const mayLackOwn = peer.name === origin && had.stored.places().some((place) => !this.#confirmed.includes(place));
+    if (lackedBy(this.#confirmed, had.frontier, origin).length === 0 && !mayLackOwn) return outcome;
     this.#audience = newerAudience(had.audience, 'audience' in shown ? shown.audience : undefined);
     const { names = [], excluded = [] } = this.#audience ?? {};
     if (peer.name !== origin && !names.includes(peer.name)) {
       const withheld = excluded.includes(peer.name) ? 'excluded' : 'unknown';
-      if (withheld === 'excluded' || !this.rules.admitsNewPeer) return { withheld, gaps: [], overtaken: [] };
+      if (withheld === 'excluded' || !this.rules.admitsNewPeer) return { ...outcome, withheld };
     }
 
     const isAtEnd = await new SegmentWalk(this.#reads, had.layout, new Map()).run(this);
     await this.#send();
     if (isAtEnd) await this.#sendEnd();
-    return this.#outcome();
+    return outcome;
   }
 
   room(): ReadLimit {
@@ -105,7 +111,9 @@ export class TopicRefill<Data> implements Visitor<Data> {
       if (tag?.origin !== this.had.origin || this.#planned.includes(tag)) continue;
       // A copy that has come during the call can be newer than the audience.
       if (!(this.rules.isWanted?.(tag) ?? this.had.frontier.includes(tag))) continue;
-      if (refillBarOf(this.#planned, this.had.frontier, tag).includes(tag)) continue;
+      const bar = refillBarOf(this.#planned, this.had.frontier, tag);
+      if (this.peer.name === tag.origin && this.#isOvertaken(bar, tag, batch.data)) this.#overtaken[0] = tag;
+      if (bar.includes(tag)) continue;
       const gaps = placesBefore(tag).filter((place) => !this.#planned.hasPassed(place));
       // The peer passes the gaps of a request before it takes the copies.
       if (gaps.length > 0 || !this.#hasRoomFor(batch)) await this.#send();
@@ -116,13 +124,14 @@ export class TopicRefill<Data> implements Visitor<Data> {
     return batches.length;
   }
 
-  #outcome(): RefillOutcome {
-    const { had, peer } = this;
-    const held = this.#confirmed;
-    const isOvertaken = (place: OriginPlace): boolean =>
-      held.hasPassed(place) && !held.includes(place) && !held.includes({ ...place, life: GAP_LIFE });
-    const named = had.stored.places().filter(({ life }) => life !== undefined && life !== GAP_LIFE);
-    return { gaps: this.#gaps, overtaken: peer.name === had.origin ? named.filter(isOvertaken) : [] };
+  /** True if the peer has never had some message of this batch, and does not take it either. */
+  #isOvertaken(bar: Frontier, tag: Tag, data: Data): boolean {
+    if (bar.precedes(tag)) return false;
+    const had = withGivenUp(this.#planned, tag);
+    if (had.includes(tag)) return false;
+    if (had.precedes(tag) && bar.includes(tag)) return true;
+    const messages = decodeWith(this.context.format, data);
+    return had.unseen(tag, messages).length > bar.unseen(tag, messages).length;
   }
 
   async #askForFrontier(): Promise<Refilled | Refusal> {
@@ -162,13 +171,13 @@ export class TopicRefill<Data> implements Visitor<Data> {
     const { context, state } = this;
     const { batches, batchBytes } = this.#next;
     const limit = Math.min(REQUEST_BYTES, context.settings.maxRequestBytes) / 4 ** state.failures;
-    return batchBytes + context.sizeOf(data) + (batches.length + 1) * (COPY_BYTES + tag.length) <= limit;
+    return batchBytes + context.format.sizeOf(data) + (batches.length + 1) * (COPY_BYTES + tag.length) <= limit;
   }
 
   #add({ data, tag = '' }: StoredBatch<Data>): void {
     this.#next.batches.push(data);
     this.#next.tags.push(tag);
-    this.#next.batchBytes += this.context.sizeOf(data);
+    this.#next.batchBytes += this.context.format.sizeOf(data);
   }
 
   async #send(): Promise<void> {

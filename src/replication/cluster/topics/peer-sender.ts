@@ -43,6 +43,7 @@ export interface GuardedPeer<Data> extends Peer<Data> {
   readonly join?:
     | { readonly id: string; owedAfter(earlierId: string | undefined): SourcePosition | undefined }
     | undefined;
+  readonly skipsHistory?: boolean;
   /** The peer may have removed this cluster, and must then learn of its return. */
   readonly greeting?: Greeting;
   /** Rejects if a failover of the store may have removed the starting point of the peer in this topic. */
@@ -146,7 +147,7 @@ export class PeerSender<Data, Message extends MessageHashes> {
 
   /** True if the peer has joined at the latest message. */
   get skipsHistory(): boolean {
-    return this.peer.join !== undefined;
+    return this.peer.skipsHistory === true;
   }
 
   get owedAfter(): SourcePosition | undefined {

@@ -62,7 +62,12 @@ export async function completeSurvivors(world: World, origin: string): Promise<v
 }
 
 /** True if no further call can help: a rule or an unknown peer keeps the topic back, or the origin has written past its lost messages. */
-function isFinal(world: World, host: Host, origin: string, { peer, problems, withheldTopics, topicsWithGaps }: SentCopies): boolean {
+function isFinal(
+  world: World,
+  host: Host,
+  origin: string,
+  { peer, problems, withheldTopics, topicsWithGaps }: SentCopies,
+): boolean {
   if (withheldTopics > 0) return true;
   if (topicsWithGaps > 0 || !problems.some((problem) => problem.includes('cannot return'))) return false;
   const { site } = host.linkTo(peer)?.peer ?? host;
