@@ -3,12 +3,12 @@
  *
  *   npm run measure -- tokens [--rows PATTERN] [--contenders PATTERN] [--rounds 3] [--scale 1] [--warm-up 0.5]
  *
- * A round reads all topics to their ends, again and again for a fifth of a second. The copies come from a real replication, which has ended.
+ * A round reads one topic to its end, again and again for a fifth of a second. The copies come from a real replication, which has ended.
  */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { createReceiver, readTopic, replicateCluster } from 'isthmus/replication';
+import { createReceiver, readTopic, replicateCluster, type SourcePosition } from 'isthmus/replication';
 import { openPostgresStore } from 'isthmus/replication/postgres';
 import { openSqliteStore, type ReadyStore } from 'isthmus/replication/sqlite';
 import { median } from '../../harness.js';
@@ -24,12 +24,13 @@ import { startServer } from '../server.js';
 const CONTENDERS = ['read', 'readTopic'] as const;
 const ROUND_MS = 200;
 
+const IDLE: Load = { topics: 1, messages: 10, messageBytes: 100, perWrite: 10 };
 const LOADS: Readonly<Record<string, Load>> = {
   '50,000 of 100 B': { topics: 1, messages: 50_000, messageBytes: 100, perWrite: 100 },
   '10,000 of 1 kB': { topics: 1, messages: 10_000, messageBytes: 1_000, perWrite: 100 },
   '2,000 single commits': { topics: 1, messages: 2_000, messageBytes: 100, perWrite: 1 },
   '250 of 100 kB': { topics: 1, messages: 250, messageBytes: 100_000, perWrite: 10 },
-  '100 topics, 10 of 100 B': { topics: 100, messages: 10, messageBytes: 100, perWrite: 10 },
+  'a poll at the end': IDLE,
 };
 
 const ROWS = ['PostgreSQL', 'SQLite'].flatMap((engine) =>
@@ -62,31 +63,42 @@ async function fillWithCopies(store: ReadyStore, load: Load): Promise<void> {
   await origin.close();
 }
 
-async function countWithToken(store: ReadyStore, topic: string): Promise<number> {
-  let count = 0;
-  for (let token: string | undefined; ;) {
-    const page = await readTopic(store, topic, { cluster: 'west', format: store.format, token });
-    count += page.batches.length;
-    token = page.token;
-    if (page.isAtEnd) return count;
-  }
+/** Reads to the end of the topic, and returns the number of batches. It goes on from its last call. */
+type Consumer = () => Promise<number>;
+
+function withToken(store: ReadyStore, topic: string): Consumer {
+  let token: string | undefined;
+  return async () => {
+    for (let count = 0; ;) {
+      const page = await readTopic(store, topic, { cluster: 'west', format: store.format, token });
+      count += page.batches.length;
+      token = page.token;
+      if (page.isAtEnd) return count;
+    }
+  };
 }
 
-async function countByPosition(store: ReadyStore, topic: string): Promise<number> {
-  let count = 0;
-  for await (const page of readyLog(store).read(topic)) count += page.length;
-  return count;
+function byPosition(store: ReadyStore, topic: string): Consumer {
+  let after: SourcePosition | undefined;
+  return async () => {
+    for (let count = 0; ;) {
+      const { batches } = await store.read(topic, { after });
+      if (batches.length === 0) return count;
+      count += batches.length;
+      after = batches.at(-1)?.position;
+    }
+  };
 }
 
-/** Returns the milliseconds of one pass over all topics. */
-async function timeReads(store: ReadyStore, load: Load, countOf: typeof countWithToken): Promise<number> {
+/** Returns the milliseconds of one pass. Without `isIdle`, each pass has a new consumer. */
+async function timeReads(newConsumer: () => Consumer, messages: number, isIdle: boolean): Promise<number> {
+  const idle = newConsumer();
+  await idle();
   const startMs = performance.now();
   let passes = 0;
   for (; performance.now() - startMs < ROUND_MS; passes++) {
-    for (let topic = 0; topic < load.topics; topic++) {
-      const count = await countOf(store, topicName(topic));
-      if (count !== load.messages) throw new Error(`expected ${load.messages} messages, found ${count}`);
-    }
+    const count = await (isIdle ? idle() : newConsumer()());
+    if (count !== (isIdle ? 0 : messages)) throw new Error(`a pass has found ${count} of ${messages} messages`);
   }
   return (performance.now() - startMs) / passes;
 }
@@ -96,19 +108,20 @@ async function runRow({ title, engine, kind, load: fullLoad }: (typeof ROWS)[num
   const database = engine === 'PostgreSQL' ? await server.createDatabase(10) : undefined;
   const store = await (database === undefined ? openFile() : openPostgresStore(database.pool));
   await (kind === 'own' ? fill(readyLog(store), load) : fillWithCopies(store, load));
-  const results = await runRounds(options, (name) =>
-    timeReads(store, load, name === 'read' ? countByPosition : countWithToken),
-  );
+  const results = await runRounds(options, (name) => {
+    const newConsumer = () => (name === 'read' ? byPosition : withToken)(store, topicName(0));
+    return timeReads(newConsumer, load.messages, fullLoad === IDLE);
+  });
   await store.close();
   await database?.drop();
-  const [plain = [], withToken = []] = CONTENDERS.map((name) => results.get(name));
-  const cells = [median(plain), spreadOf(plain), median(withToken), spreadOf(withToken)];
-  return lineOf(title, TITLE_WIDTH, [...cells, median(withToken) / median(plain)]);
+  const [plain = [], ofToken = []] = CONTENDERS.map((name) => results.get(name));
+  const cells = [median(plain), spreadOf(plain), median(ofToken), spreadOf(ofToken)];
+  return lineOf(title, TITLE_WIDTH, [...cells, median(ofToken) / median(plain)]);
 }
 
 console.log(`Node ${process.versions.node}, PostgreSQL ${server.version}, rounds: ${options.rounds}`);
 console.log('The times are medians. The spread is the slowest round, divided by the fastest.\n');
-console.log(lineOf('batches', TITLE_WIDTH, ['read ms', 'spread', 'readTopic ms', 'spread', 'ratio']));
+console.log(lineOf('batches', TITLE_WIDTH, ['read ms', 'spread', 'token ms', 'spread', 'ratio']));
 try {
   for (const row of options.rows) console.log(await runRow(row));
 } finally {

@@ -43,6 +43,8 @@ export class PageBuilder<Data> implements Visitor<Data> {
   readonly gaps: FoundGap[] = [];
   frontier: Frontier;
   hasUntagged: boolean;
+  /** It is infinite if the batches are discarded. */
+  readonly #maxBatches: number;
   #bytes = 0;
   #known = 0;
 
@@ -50,6 +52,7 @@ export class PageBuilder<Data> implements Visitor<Data> {
     private readonly rules: PageRules<Data>,
     private readonly token: Token,
   ) {
+    this.#maxBatches = rules.maxBatches === 'discard' ? Number.POSITIVE_INFINITY : rules.maxBatches;
     this.frontier = token.frontier;
     this.hasUntagged = token.hasUntagged;
   }
@@ -113,8 +116,7 @@ export class PageBuilder<Data> implements Visitor<Data> {
   }
 
   get #isFull(): boolean {
-    const { maxBatches } = this.rules;
-    return maxBatches !== 'discard' && (this.batches.length >= maxBatches || this.#bytes >= PAGE.maxBytes);
+    return this.batches.length >= this.#maxBatches || this.#bytes >= PAGE.maxBytes;
   }
 
   #takeUntagged({ data }: StoredBatch<Data>): 'mixed' | 'stop' {
@@ -172,7 +174,7 @@ export class PageBuilder<Data> implements Visitor<Data> {
   }
 
   #add(data: Data): void {
-    if (this.rules.maxBatches === 'discard') return;
+    if (this.#maxBatches === Number.POSITIVE_INFINITY) return;
     this.batches.push(data);
     this.#bytes += this.rules.format.sizeOf(data);
   }
@@ -183,8 +185,7 @@ function streakOf<Data>(streaks: readonly Streak<Data>[], batch: StoredBatch<Dat
   return undefined;
 }
 
+/** For a tag that is a slice of a larger text, `indexOf` is several times faster than `startsWith`. */
 function isOf({ head, life }: Streak<unknown>, batch: StoredBatch<unknown>): boolean {
-  return head === undefined
-    ? !batch.isCopy && batch.life === life
-    : batch.isCopy && batch.tag?.startsWith(head) === true;
+  return head === undefined ? !batch.isCopy && batch.life === life : batch.isCopy && batch.tag?.indexOf(head) === 0;
 }

@@ -107,11 +107,12 @@ export class ClusterJudge {
     return this.#holdersOf(message, host).length > 0;
   }
 
-  /** The survivors that have had the message, and may send it. An origin does not send the copies that it has got back. */
+  /** The survivors that have had the message, and may send it. An origin sends only those returned copies that it still has. */
   #holdersOf(message: Message, host: Host): Host[] {
     return this.world.survivors.filter((holder) => {
       const isReturned = holder.name === message.origin && message.lostAt !== undefined;
-      return holder.site.had.has(message) && !isReturned && holder.linkTo(host.name)?.rule === 'admits';
+      const has = isReturned ? holder.site.stored().has(message) : holder.site.had.has(message);
+      return has && holder.linkTo(host.name)?.rule === 'admits';
     });
   }
 
