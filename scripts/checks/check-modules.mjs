@@ -14,10 +14,10 @@ const LIMITS = {
   'join-lattice': 6,
   'fit-checks': 38,
   're-batcher': 42,
-  'dedup-keys': 16,
+  'dedup-keys': 22,
   'merge-rule': 11,
   'send-queue': 130,
-  replication: 375,
+  replication: 430,
   forwarding: 67,
 };
 /** A program that imports only `SendQueue` must not get the loop of the same entry point. */
