@@ -59,7 +59,8 @@ const codecs = await defaultCodecs();
 async function replicate(process: string, [a, b]: readonly [MemoryTopic, MemoryTopic]): Promise<Replicator> {
   const state = connect(process).get('b') as StateTopic;
   const ports = { source: a.source('b'), remote: b.remote('a'), cursors: a.cursors('b') };
-  const replicator = createReplicator(ports, { codecs });
+  // A source on Pulsar has its entries acknowledged at once.
+  const replicator = createReplicator(ports, { codecs, maxReplicaLagMs: 0 });
   const members = await joined(state);
   const direction = { replicator, halt: () => replicator.stop(), release: () => undefined };
   const topic = { direction: () => direction, controller: () => undefined };
