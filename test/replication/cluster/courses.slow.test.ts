@@ -203,13 +203,23 @@ const PLANTED: [fault: string, complaint: RegExp, replicate: Replicate, options?
   ],
 ];
 
+/** Few courses show these faults, so the search begins at a course that does. */
+const FIRST_SEEDS: Readonly<Record<string, number>> = {
+  'ignores the rule of a peer': 8,
+  'ignores the new life of a store whose clock is behind': 37,
+  'reports a sender that the user has declared': 12,
+  'releases a dropped batch': 70,
+  'is healthy after it has reported a dropped batch': 14,
+  'is always healthy': 7,
+};
+
 describe('the judge of the courses', () => {
-  it.each(PLANTED)('finds a replication that %s', async (_, complaint, replicate, options = {}) => {
+  it.each(PLANTED)('finds a replication that %s', async (fault, complaint, replicate, options = {}) => {
     const isFound = async (seed: number) => {
       const { complaints } = await runCourse(seed, { ...options, replicate, calmMs: 20_000 });
       return complaints.some((text) => complaint.test(text));
     };
-    for (const seed of seedsUpTo(200)) if (await isFound(seed)) return;
+    for (const seed of seedsUpTo(200).slice((FIRST_SEEDS[fault] ?? 1) - 1)) if (await isFound(seed)) return;
     expect.fail('no course has found the fault');
   });
 });
