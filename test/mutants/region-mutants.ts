@@ -81,7 +81,7 @@ const ROWS: readonly Row[] = [
   [
     'a refill brings overtaken messages',
     'origins/filter.ts',
-    'if (isFork) return held;',
+    'if (isFork) return withGivenUp(held, tag);',
     'return held;',
     'send-copies',
     'keep a message that its origin has lost and written past',
@@ -89,7 +89,7 @@ const ROWS: readonly Row[] = [
   [
     'a refill drops a life that has begun behind',
     'origins/filter.ts',
-    'if (isFork) return held;',
+    'if (isFork) return withGivenUp(held, tag);',
     '',
     'send-copies',
     'gets the writes of a life that had begun behind the life before it',

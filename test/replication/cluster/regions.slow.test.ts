@@ -18,4 +18,11 @@ describe('random courses with moving consumers and lost clusters', () => {
       },
     );
   }
+
+  it.each([
+    [9_101_130, 'tokenAt takes the pruned own batches of an earlier life for handled'],
+    [9_101_415, 'an origin does not take back a batch that it has deleted, although its tag looks like a fork'],
+  ])('in course %i, %s', async (seed) => {
+    expect((await runCourse(seed)).complaints).toEqual([]);
+  });
 });

@@ -45,7 +45,7 @@ function refuse(): never {
 export function refillBarOf(held: Frontier, goal: Frontier, tag: Tag): Frontier {
   const { origin, range, position, after, follows } = tag;
   const isFork = follows === 'otherLife' && after.some((step) => !isAfter(position, step.position));
-  if (isFork) return held;
+  if (isFork) return withGivenUp(held, tag);
   const last = held.lastSteps(origin, range);
   const passed = goal
     .stepsAt(tag)

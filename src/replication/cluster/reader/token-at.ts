@@ -94,7 +94,8 @@ async function passHandled<Data>(
     const found = `options.positions has begun the segments ${show([...unreached])} before the ends of their parents`;
     throw new IsthmusError('invalidArgument', `${found}: finish the parents first`);
   }
-  const deleted = Frontier.of(builder.gaps.map(({ place }) => ({ ...place, life: undefined })));
+  const places = [...(await readPruned(source.reads)).places(), ...builder.gaps.map(({ place }) => place)];
+  const deleted = Frontier.of(places.map((place) => ({ ...place, life: undefined })));
   return {
     ...tokenAfter(blank, layout, walk),
     frontier: deleted.join(builder.frontier),
@@ -114,8 +115,6 @@ async function withDeleted<Data>(
     room: () => PAGE,
     take: (segment, { batches }) => builder.take(segment, { batches, deletedUpTo: undefined }),
   };
-  // `readToEnd` looks for pruned segments only before a segment without a cursor.
-  builder.pass((await readPruned(source.reads)).places());
   await readToEnd(source, layout, walkFrom(source, handled, layout), builder, visitor);
   let { frontier } = handled;
   for (const { place, before } of builder.gaps) {
