@@ -1,6 +1,7 @@
 /** Cuts a send queue's records into requests, and limits the size of each body. */
 import { BodyWriter, type SendItem, writeItem } from './encode.js';
 import { recordBytes } from './record.js';
+import { SpareBuffers } from './spare-buffers.js';
 
 const OPENING = '{"messages":[';
 const CLOSING = ']}';
@@ -21,13 +22,14 @@ interface Chunk {
 export function cutChunk(
   items: readonly SendItem[],
   { maxMessages, maxBytes }: { readonly maxMessages: number; readonly maxBytes: number },
+  buffers = new SpareBuffers(),
 ): Chunk {
   const most = Math.min(items.length, maxMessages);
   let capacity = OPENING.length + CLOSING.length;
   for (let i = 0; i < most && capacity <= maxBytes; i++) {
     capacity += recordBytes((items[i] as SendItem).record) + ITEM_BYTES;
   }
-  const body = new BodyWriter(capacity).ascii(OPENING);
+  const body = new BodyWriter(buffers.take(capacity)).ascii(OPENING);
   let count = 0;
   for (; count < most; count++) {
     const { length } = body;

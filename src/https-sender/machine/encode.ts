@@ -50,11 +50,8 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 /** A growing buffer for a request body. Reduce `length` to drop the last bytes. */
 export class BodyWriter {
   length = 0;
-  private buffer: Buffer;
 
-  constructor(capacity: number) {
-    this.buffer = Buffer.alloc(capacity);
-  }
+  constructor(private buffer: Buffer) {}
 
   taken(): Uint8Array {
     return this.buffer.subarray(0, this.length);

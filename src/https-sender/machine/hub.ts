@@ -4,6 +4,7 @@ import type { Compress } from './chunk.js';
 import type { SenderEffect, SenderLog } from './events.js';
 import type { HttpOutcome, Jitter } from './ports.js';
 import type { Runnable } from './remote-health.js';
+import { SpareBuffers } from './spare-buffers.js';
 
 export interface Observed {
   tell(): void;
@@ -14,6 +15,7 @@ type RequestEffect = Extract<SenderEffect, { readonly type: 'request' }>;
 export class Hub {
   nowMs = 0;
   readonly agenda = new Agenda();
+  readonly buffers = new SpareBuffers();
   private effects: SenderEffect[] = [];
   private readonly ready = new Set<Runnable>();
   private readonly touched = new Set<Observed>();

@@ -105,11 +105,38 @@ const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) =>
   Number(byte >= SPACE && byte !== QUOTE && byte !== BACKSLASH),
 );
 
+/** A view for whole words costs about as much as a look at so many bytes. */
+const SHORT_TEXT = 64;
+
 /** Bytes that need no escape in a string. There may be none. */
 export function afterPlainText(bytes: Uint8Array, start: number): number {
-  const { length } = bytes;
+  const at = afterPlainBytes(bytes, start, Math.min(bytes.length, start + SHORT_TEXT));
+  return at < start + SHORT_TEXT ? at : afterPlainBytes(bytes, afterPlainWords(bytes, at), bytes.length);
+}
+
+function afterPlainBytes(bytes: Uint8Array, start: number, end: number): number {
   let at = start;
-  while (at < length && IS_PLAIN[bytes[at] as number] === 1) at++;
+  while (at < end && IS_PLAIN[bytes[at] as number] === 1) at++;
+  return at;
+}
+
+const WORD_BYTES = 4;
+const IN_EACH_BYTE = 0x01010101;
+const HIGH_BITS = 0x80808080 | 0;
+
+/** Looks at four bytes at once, and stops before the first word with a byte that is not plain. */
+function afterPlainWords(bytes: Uint8Array, start: number): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const last = bytes.length - WORD_BYTES;
+  let at = start;
+  for (; at <= last; at += WORD_BYTES) {
+    const word = view.getInt32(at, true);
+    const noQuotes = word ^ (QUOTE * IN_EACH_BYTE);
+    const noBackslashes = word ^ (BACKSLASH * IN_EACH_BYTE);
+    // A subtraction sets the high bit of each byte that is too small: a control character, or a quote or a backslash, which are 0 here.
+    const borrows = (word - SPACE * IN_EACH_BYTE) | (noQuotes - IN_EACH_BYTE) | (noBackslashes - IN_EACH_BYTE);
+    if ((borrows & ~word & HIGH_BITS) !== 0) break;
+  }
   return at;
 }
 

@@ -243,7 +243,7 @@ export class KeyQueue implements CheckAsker {
     const acceptedRun = Math.max(this.acceptedSinceSkip, this.acceptedBeforeSkip);
     const most = Math.min(maxMessages, this.plan[0] ?? maxMessages, 1 + REGROWTH * acceptedRun);
     const candidates = this.items.slice(this.head, this.head + most);
-    const chunk = cutChunk(candidates, { maxMessages: most, maxBytes: this.cap.bytes });
+    const chunk = cutChunk(candidates, { maxMessages: most, maxBytes: this.cap.bytes }, sender.hub.buffers);
     const isZstd = zstd && remote.limits.compression === 'zstd';
     const compressed = isZstd ? compressIfWorthwhile(chunk.body, sender.hub.compress) : undefined;
     const body = compressed ?? chunk.body;
@@ -258,6 +258,8 @@ export class KeyQueue implements CheckAsker {
       this.isBusy = false;
       this.isChecked = false;
       remote.slots.leave(this);
+      // By the time of a response, the transport has written the whole body, or has closed the connection.
+      if (outcome.type === 'answer') sender.hub.buffers.giveBack(chunk.body);
       this.act(this, { outcome, count: chunk.count, compressed: compressed !== undefined }, isCurrent);
       sender.hub.run(this);
     };

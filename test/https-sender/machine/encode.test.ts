@@ -4,9 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { readBatch } from '../../../src/https-sender/fake-target/batch.js';
 import { ByteCap, compressIfWorthwhile, cutChunk } from '../../../src/https-sender/machine/chunk.js';
 import { isRawJson, sendItem } from '../../../src/https-sender/machine/encode.js';
-import { isJson } from '../../../src/https-sender/machine/json.js';
+import { afterPlainText, isJson } from '../../../src/https-sender/machine/json.js';
 import { aroundIndex, halves, replan, without } from '../../../src/https-sender/machine/plan.js';
 import { fnv1a, queueCount, queueOf } from '../../../src/https-sender/machine/record.js';
+import { SpareBuffers } from '../../../src/https-sender/machine/spare-buffers.js';
 import { codecs } from '../../support/codecs.js';
 import { recordOf } from './world.js';
 
@@ -142,6 +143,23 @@ describe('payloads that are sent as JSON', () => {
     expect(variants.filter((variant) => isJson(utf8(variant), 10) !== parses(variant))).toEqual([]);
   });
 
+  it.each([0x20, 0x21, 0x23, 0x5d, 0x80, 0xff])(
+    'a long text of the byte %i ends at the first byte that needs an escape',
+    (fill) => {
+      const LENGTH = 75;
+      const wrong: number[][] = [];
+      for (let byte = 0; byte < 256; byte++) {
+        const needsEscape = JSON.stringify(String.fromCharCode(byte)).length > 3;
+        for (let at = 60; at < LENGTH; at++) {
+          const text = new Uint8Array(100).fill(fill).subarray(3, 3 + LENGTH);
+          text[at] = byte;
+          if (afterPlainText(text, 1) !== (needsEscape ? at : LENGTH)) wrong.push([byte, at]);
+        }
+      }
+      expect(wrong).toEqual([]);
+    },
+  );
+
   it.each<[string, string, boolean]>([
     ['9,997 levels', `${'['.repeat(9_997)}${']'.repeat(9_997)}`, true],
     ['9,998 levels', `${'['.repeat(9_998)}${']'.repeat(9_998)}`, false],
@@ -192,6 +210,17 @@ describe('the size of a request', () => {
   it('a record above the byte limit is sent alone', () => {
     const items = [sendItem(recordOf(0, '', `"${'x'.repeat(500)}"`)), ...records(3, '1')];
     expect(cutChunk(items, { maxBytes: 100, maxMessages: 100 }).count).toBe(1);
+  });
+
+  it('a body gets the buffer of an answered request, and none of its bytes', () => {
+    const buffers = new SpareBuffers();
+    const answered = cutChunk(records(10, '"earlier"'), UNLIMITED, buffers).body;
+    buffers.giveBack(answered);
+    const bodies = ['1', '2'].map((payload) => cutChunk(records(1, payload), UNLIMITED, buffers).body);
+    expect(bodies.map((body) => [String(body), body.buffer === answered.buffer])).toEqual([
+      ['{"messages":[{"payload":1}]}', true],
+      ['{"messages":[{"payload":2}]}', false],
+    ]);
   });
 
   it('records are encoded to the same bytes, however they are divided into requests', async () => {

@@ -259,17 +259,21 @@ export class World {
     waitedMs,
     timeoutMs,
   }: Extract<SenderEffect, { type: 'request' }>): void {
-    this.sent.push({ atMs: this.nowMs, remote, request, waitedMs });
+    const copy = { ...request, ...(request.body && { body: Uint8Array.from(request.body) }) };
+    this.sent.push({ atMs: this.nowMs, remote, request: copy, waitedMs });
+    // Until the response, the transport can still read the sender's own buffer.
+    let onWire = request;
     const passage = this.passage(request, remote, credential);
     let outcome = passage.outcome;
     const landsMs = 'landsMs' in passage ? passage.landsMs : 1;
     if (landsMs !== undefined) {
       this.later(landsMs, () => {
-        const answer = this.target(remote).handle(request);
+        const answer = this.target(remote).handle(onWire);
         outcome ??= answer;
       });
     }
     this.at(passage.answersMs ?? 2, () => {
+      onWire = copy;
       this.tell({ type: 'answered', request: id, outcome: outcome ?? { type: 'failed', timeout: timeoutMs > 0 } });
     });
   }
