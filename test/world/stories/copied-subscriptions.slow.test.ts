@@ -61,18 +61,23 @@ story(
   },
 );
 
-story('a quota that has filled during a stop is freed, and the replication goes on', async (stage) => {
-  const { east, west } = stage;
-  await east.consume(10, () => stage.stop() ?? wait(0));
-  west.setQuota(1.5);
-  await east.send(3);
-  await east.consume(3, () => wait(1));
-  await stage.start(QUICK_START);
-  await wait(45);
-  // East has acknowledged the three new messages too, so west gives them up if they arrive first.
-  const cause = expect.stringContaining(`has given up ${13 - west.backlog()} entries`);
-  expect([west.isOverQuota(), stage.problems()?.[0]]).toMatchObject([false, { code: 'messagesGivenUp', cause }]);
-});
+// Each new message fills about a sixth of the quota. The guard expects the same growth again before its next look, and three are too many.
+for (const { sent, kept, givenUp } of [
+  { sent: 2, kept: 2, givenUp: 10 },
+  { sent: 3, kept: 0, givenUp: 13 },
+]) {
+  story(`a quota that has filled during a stop is freed, and keeps ${kept} of ${sent} new messages`, async (stage) => {
+    const { east, west } = stage;
+    await east.consume(10, () => stage.stop() ?? wait(0));
+    west.setQuota(1.5);
+    await east.send(sent);
+    await east.consume(sent, () => wait(1));
+    await stage.start(QUICK_START);
+    await wait(45);
+    const loss = { code: 'messagesGivenUp', cause: expect.stringContaining(`has given up ${givenUp} entries`) };
+    expect([west.isOverQuota(), west.backlog(), stage.problems()?.[0]]).toMatchObject([false, kept, loss]);
+  });
+}
 
 story('a subscription gives up neither what the source still owes, nor what the source never got', async (stage) => {
   const { east, west } = stage;
