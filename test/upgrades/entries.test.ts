@@ -37,8 +37,9 @@ function compare(call: (version: typeof today) => unknown): string {
             : value;
       return { code: 'returned', text: JSON.stringify(call(version), asText) };
     } catch (error) {
-      // The last release takes zstd from a package, and today's code from Node.
-      const text = String(error).replace(/(?<=no codec for zstd.*, which needs the package ).*/, '');
+      // The last release names a package for the two codecs that Node has.
+      const namedPackage = /(?<=no codec for (zlib|zstd).*), which needs the package .*/;
+      const text = version === released ? String(error).replace(namedPackage, '') : String(error);
       return { code: (error as core.IsthmusError).code, text };
     }
   });

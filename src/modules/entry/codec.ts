@@ -56,8 +56,8 @@ export const DEFAULT_MAX_MESSAGES = 500_000;
 
 export const DEFAULT_MAX_UNCOMPRESSED_BYTES = 64 * 1024 * 1024;
 
-/** The packages that provide each codec. */
-const PACKAGES = { lz4: 'lz4-napi', zlib: 'node:zlib', zstd: 'node:zlib', snappy: 'snappy' };
+/** The package that each default codec needs. Node itself has the other two. */
+const PACKAGES = { lz4: 'lz4-napi', zlib: undefined, zstd: undefined, snappy: 'snappy' };
 
 /** Returns the codec for a compression type. Throws `codecUnavailable` with the package to install. */
 export function codecFor(compression: Exclude<CompressionType, 'none'>, codecs: Codecs): Codec {
@@ -70,10 +70,11 @@ export function codecFor(compression: Exclude<CompressionType, 'none'>, codecs: 
       const names = 'use none, lz4, zlib, zstd or snappy';
       throw new IsthmusError('codecUnavailable', `compression ${show(compression)} is unknown: ${names}`);
     }
-    const advice = `pass it in \`codecs\`, for example from \`defaultCodecs()\`, which needs the package ${PACKAGES[compression]}`;
-    const inBundle =
-      PACKAGES[compression] === 'node:zlib' ? '' : '. If your program is a bundle, install that package beside it';
-    throw new IsthmusError('codecUnavailable', `no codec for ${compression}: ${advice}${inBundle}`);
+    const advice = 'pass it in `codecs`, for example from `defaultCodecs()`';
+    const name = PACKAGES[compression];
+    const needs =
+      name && `, which needs the package ${name}. If your program is a bundle, install that package beside it`;
+    throw new IsthmusError('codecUnavailable', `no codec for ${compression}: ${advice}${needs ?? ''}`);
   }
   return codec;
 }

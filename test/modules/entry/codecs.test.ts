@@ -240,8 +240,10 @@ describe('the declared size', () => {
   });
 
   it('a missing codec throws an error with the package to install, and uncompressed payloads need no codec', () => {
-    for (const name of CODEC_NAMES)
-      expect(() => decompressPayload(TEXT, name, 1, {})).toThrow(/needs the package .*(lz4|zlib|zstd|snappy)/);
+    for (const name of ['lz4', 'snappy'] as const)
+      expect(() => decompressPayload(TEXT, name, 1, {})).toThrow(`needs the package ${name}`);
+    for (const name of ['zlib', 'zstd'] as const)
+      expect(() => decompressPayload(TEXT, name, 1, {})).toThrow(/for example from `defaultCodecs\(\)`$/);
     expect(refusal(() => decompressPayload(TEXT, 'lz4', 1, {}))).toBe('codecUnavailable');
     expect(refusal(() => open(TEXT, 77, TEXT.length))).toBe('codecUnavailable');
     expect(decompressPayload(TEXT, 'none', TEXT.length, {})).toBe(TEXT);
