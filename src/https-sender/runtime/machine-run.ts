@@ -1,6 +1,6 @@
 /** Passes events to the state machine of a node's sender, and carries out its effects. */
 import { messageOf } from '../../modules/errors.js';
-import { callHost, Timer } from '../../platform/index.js';
+import { callHost, Timer, timeOfDay } from '../../platform/index.js';
 import {
   type NodeReport,
   NodeSender,
@@ -52,7 +52,7 @@ export class MachineRun {
   /** Returns the node's report with wall-clock timestamps, so that they are comparable with record timestamps. */
   report(): NodeReport {
     const { clock } = this.parts;
-    return this.machine.report((clock.timeOfDay?.() ?? clock.now()) - clock.now());
+    return this.machine.report(timeOfDay(clock) - clock.now());
   }
 
   blockedRecord(child: string, partition: number): RefusedRecord | undefined {

@@ -2,6 +2,7 @@
  * Reads the next records of a partition. Waits up to a second for the first one, and then 25 ms for more, so that slow writers do
  * not cause one request per record.
  */
+import { timeOfDay } from '../../platform/index.js';
 import { type PartitionPlace, recordBytes, type Slab, type SlabLimits, type SourceRecord } from '../machine/index.js';
 import type { RecordPlace } from '../ports/index.js';
 import type { SenderParts } from './parts.js';
@@ -24,7 +25,7 @@ export async function readSlab(
   const slab = await gathered(parts, { parent, partition, offset }, limits, signal);
   if (delayMs === 0) return slab;
   const { clock } = parts;
-  const now = clock.timeOfDay?.() ?? clock.now();
+  const now = timeOfDay(clock);
   const early = slab.records.findIndex(({ storedAtMs }) => storedAtMs + delayMs > now);
   const first = slab.records[early];
   if (first === undefined) return slab;

@@ -1,3 +1,4 @@
+import { timeOfDay } from '../../platform/index.js';
 import {
   foldLink,
   type LinkReport,
@@ -75,7 +76,7 @@ interface Sources extends SenderParts {
 
 export function statusOf(sources: Sources): RemoteSenderStatus {
   const { state, node, report, follower, transport, hasAllowedHosts, clock } = sources;
-  const nowMs = clock.timeOfDay?.() ?? clock.now();
+  const nowMs = timeOfDay(clock);
   return {
     state,
     node,

@@ -5,7 +5,7 @@
  */
 
 import { type EntryBuffers, encodeMessage, type SourcePosition } from '../../../modules/entry/index.js';
-import { after } from '../../../platform/index.js';
+import { after, timeOfDay } from '../../../platform/index.js';
 import { Fifo } from '../../../supervisor/core/replication/index.js';
 import type { Clock, RemoteProducer, Send, SendResult } from '../../../supervisor/ports/index.js';
 import { isClassic } from '../admin/index.js';
@@ -151,7 +151,7 @@ class SegmentProducer implements RemoteProducer, ProducerEvents {
       producerName: name,
       sequenceId: this.nextSequenceId,
       // A seek by time and a time to live find nothing if the first entry of a topic is younger than the time that they search.
-      publishTimeMs: Math.min(publishTimeMs, clock.timeOfDay?.() ?? clock.now()),
+      publishTimeMs: Math.min(publishTimeMs, timeOfDay(clock)),
       replicatedFrom: this.place.sourceCluster,
       markerType: BARRIER_MARKER_TYPE,
       encryptionKeys: BARRIER_KEYS,

@@ -10,7 +10,7 @@ import {
   parseEntry,
 } from '../../../modules/entry/index.js';
 import { checkInteger, IsthmusError, show } from '../../../modules/errors.js';
-import { within } from '../../../platform/index.js';
+import { timeOfDay, within } from '../../../platform/index.js';
 import { writeEntries } from '../../core/routing/index.js';
 import { updateWithReceipt } from './broker-receipts.js';
 import { Fingerprints, fingerprintKeys, fingerprintOf, type Reuse } from './fingerprints.js';
@@ -209,7 +209,7 @@ export class TopicProducer implements Producer {
     const { compression = 'none' } = this.options;
     // A switch takes a message that is older than its segment for one of an earlier topic.
     const createdAtMs = layout.active.reduce((ms, segment) => Math.max(ms, segment.createdAtMs), generation);
-    const publishTimeMs = Math.max(createdAtMs, clock.timeOfDay?.() ?? clock.now());
+    const publishTimeMs = Math.max(createdAtMs, timeOfDay(clock));
     const options = { producerName: this.name, publishTimeMs, compression, codecs: this.codecs, segmentHash };
     const halves = () => {
       const half = messages.length >> 1;

@@ -1,6 +1,8 @@
 /** One topic of a broker: what applications call, and the ports for replication. */
+
 import type { Codecs } from '../../../modules/entry/index.js';
 import { type Layout, splitSegment } from '../../../modules/layout/index.js';
+import { timeOfDay } from '../../../platform/index.js';
 import type {
   AtomicSegmentHost,
   AuditedTopic,
@@ -82,7 +84,7 @@ export function brokerTopic(topic: TopicStore, codecs: Codecs, pruning: () => Pr
       const { clock } = topic.records;
       for (;;) {
         const { layout } = await topic.state();
-        const next = splitSegment(layout, segmentId, { nowMs: clock.timeOfDay?.() ?? clock.now() });
+        const next = splitSegment(layout, segmentId, { nowMs: timeOfDay(clock) });
         if ((await commit(topic, layout.epoch, next)).type === 'committed') return;
       }
     },

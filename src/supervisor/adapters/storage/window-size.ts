@@ -1,7 +1,9 @@
 /** Keeps a dedup window from growing with each split, merge and new topic of its sources. */
+
 import type { DedupSnapshot } from '../../../modules/dedup-keys/index.js';
 import { IsthmusError } from '../../../modules/errors.js';
 import { overlaps } from '../../../modules/ring/index.js';
+import { timeOfDay } from '../../../platform/index.js';
 import type { SegmentRecord } from './format.js';
 import type { Records } from './records.js';
 
@@ -18,7 +20,7 @@ const SOURCE = /^(.*)\.\d+@(\d+)$/s;
 /** Returns the segment with a new window, less the sources that it may forget. Throws `tooLarge` for one source too many. */
 export function withWindow(segment: SegmentRecord, window: DedupSnapshot, { clock, limits }: Records): SegmentRecord {
   const before = segment.window;
-  const nowMs = clock.timeOfDay?.() ?? clock.now();
+  const nowMs = timeOfDay(clock);
   const idleSince = (name: string) =>
     (window.producers[name] === before.producers[name] ? segment.idleSinceMs?.[name] : undefined) ?? nowMs;
   const isDue = (name: string) => nowMs - idleSince(name) >= IDLE_MS;

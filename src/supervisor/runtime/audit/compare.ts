@@ -8,6 +8,7 @@
 
 import { type Codecs, hasReached, later, positionBefore, type SegmentPlace } from '../../../modules/entry/index.js';
 import type { Layout, Segment } from '../../../modules/layout/index.js';
+import { timeOfDay as exactTimeOfDay } from '../../../platform/index.js';
 import {
   type BrokerCopies,
   Comparison,
@@ -78,7 +79,7 @@ const CURSOR_POLL = { minMs: 200, maxMs: 5_000, fraction: 0.2 };
 const FIRST_OVERRUN = 1_000;
 
 export function timeOfDay(clock: Clock): number {
-  return Math.floor(clock.timeOfDay?.() ?? clock.now());
+  return Math.floor(exactTimeOfDay(clock));
 }
 
 /** Copies that were not found can be in the part of the destination that was left out. No difference has been reported. */

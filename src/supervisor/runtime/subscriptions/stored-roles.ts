@@ -1,6 +1,6 @@
 /** Reads and writes the copies of a subscription's roles. A cluster of a host may store none. */
 
-import { systemClock } from '../../../platform/index.js';
+import { systemClock, timeOfDay } from '../../../platform/index.js';
 import {
   CLUSTER_ROLES,
   type ClusterRoles,
@@ -27,7 +27,11 @@ export function isSameRoles(a: ClusterRoles, b: ClusterRoles): boolean {
 export async function storeRoles(cluster: SubscriptionCluster, subscription: string, roles: ClusterRoles) {
   const stored = await loadRoles([cluster], subscription);
   const joined = joinRoles(roles, stored);
-  if (!isSameRoles(joined, stored)) await cluster.roles?.write(subscription, CLUSTER_ROLES.format(joined));
+  if (!isSameRoles(joined, stored)) await writeRoles(cluster, subscription, joined);
+}
+
+async function writeRoles(cluster: SubscriptionCluster, subscription: string, roles: ClusterRoles): Promise<void> {
+  await cluster.roles?.write(subscription, CLUSTER_ROLES.format(roles));
 }
 
 /** Stores that isthmus has created the subscription on a cluster, so that it can become a mirror without a command. */
@@ -41,13 +45,13 @@ export async function noteCopied(cluster: SubscriptionCluster, subscription: str
   const note = { ...NO_ROLES, created: [cluster.cluster], copied: [cluster.cluster] };
   // Without an active cluster, the stored roles only describe the consumers of a deleted topic.
   const roles = stored.active === undefined ? note : joinRoles(stored, note);
-  await cluster.roles?.write(subscription, CLUSTER_ROLES.format(roles));
+  await writeRoles(cluster, subscription, roles);
 }
 
 /** Call this when a copied subscription is deleted, because a later one of that name can belong to an application. */
 export async function forgetCopy(cluster: SubscriptionCluster, subscription: string): Promise<void> {
   const roles = withoutCopy(await loadRoles([cluster], subscription), cluster.cluster);
-  await cluster.roles?.write(subscription, CLUSTER_ROLES.format(roles));
+  await writeRoles(cluster, subscription, roles);
 }
 
 interface Declaration {
@@ -66,8 +70,8 @@ export async function declareMirror(declaration: Declaration): Promise<void> {
   const baseline = mirror.roles?.remembersConsumers ? await mirror.roles.lastAcknowledgement(subscription) : undefined;
   const before = await loadRoles(clusters, subscription);
   const named = { active: active.cluster, mirror: mirror.cluster, baseline };
-  const roles = CLUSTER_ROLES.format(declareRoles(before, named, clock.timeOfDay?.() ?? clock.now()));
-  for (const cluster of clusters.slice(sparesActive ? 1 : 0)) await cluster.roles?.write(subscription, roles);
+  const roles = declareRoles(before, named, timeOfDay(clock));
+  for (const cluster of clusters.slice(sparesActive ? 1 : 0)) await writeRoles(cluster, subscription, roles);
 }
 
 interface Loss {
@@ -95,13 +99,8 @@ export async function declareLost(loss: Loss): Promise<void> {
   const { subscription, lost, to, isApplication = false, clock = systemClock } = loss;
   const { roles, report } = await readStandby(loss);
   const isIncomplete = (await to.failoversFrom(lost).load()).get(subscription)?.lacking !== undefined;
-  const declared = declareFailover(
-    roles,
-    { lost, isApplication, isIncomplete },
-    report,
-    clock.timeOfDay?.() ?? clock.now(),
-  );
-  await to.roles?.write(subscription, CLUSTER_ROLES.format(declared));
+  const declared = declareFailover(roles, { lost, isApplication, isIncomplete }, report, timeOfDay(clock));
+  await writeRoles(to, subscription, declared);
 }
 
 /** A host without roles promises that `observe` and its backlog show only what may be carried. */

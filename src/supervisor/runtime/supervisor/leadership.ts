@@ -1,7 +1,7 @@
 /** Competes for the leadership of one cluster, and numbers the layout controllers of each term. */
 
 import { checkInteger, messageOf } from '../../../modules/errors.js';
-import { after, Backoff, ConcurrencyLimit, orAborted, RETRY } from '../../../platform/index.js';
+import { after, Backoff, ConcurrencyLimit, orAborted, RETRY, timeOfDay } from '../../../platform/index.js';
 import type { ClusterLease, ExchangeHandler, PeerChannel, SupervisedCluster } from '../../ports/index.js';
 import { type Context, reportFailure } from './context.js';
 
@@ -68,7 +68,7 @@ export async function competeFor(cluster: SupervisedCluster, candidate: Candidat
 async function leadAlone({ channel, onChange }: Candidate, { clock }: Context): Promise<void> {
   let last = 0;
   const nextControllerTerm = () => {
-    last = Math.max(last + 1, Math.floor(clock.timeOfDay?.() ?? clock.now()));
+    last = Math.max(last + 1, Math.floor(timeOfDay(clock)));
     return last;
   };
   await onChange({

@@ -2,7 +2,7 @@
 
 import { IsthmusError, messageOf } from '../../../../modules/errors.js';
 import type { Layout } from '../../../../modules/layout/index.js';
-import { withSignals } from '../../../../platform/index.js';
+import { timeOfDay, withSignals } from '../../../../platform/index.js';
 import { lastStepBackMs } from '../../../core/replication/index.js';
 import {
   formatStandbyPosition,
@@ -212,7 +212,7 @@ export class FollowerSession {
   /** Returns a function that passes the observation to the tracker. */
   private async observe(followed: Followed, layout: Layout): Promise<() => void> {
     const { clock } = this.options;
-    const atMs = Math.floor(clock.timeOfDay?.() ?? clock.now());
+    const atMs = Math.floor(timeOfDay(clock));
     followed.observedAtMs = undefined;
     const counted = this.counter.tallies;
     const observed = await this.from.observe(followed.name).catch(async (error: unknown) => {

@@ -11,6 +11,7 @@ import {
   sharedAbortController,
   sleepOrAbort,
   systemClock,
+  timeOfDay,
 } from '../../../../platform/index.js';
 import type { FailoverEffect, StandbyStatus } from '../../../core/health/index.js';
 import type { Clock } from '../../../ports/index.js';
@@ -129,7 +130,7 @@ export class SubscriptionFollower {
       const { failure } = standby;
       if (!this.isActive(watch) && failure === undefined) return [];
       const repeats = record?.evidence === undefined ? undefined : record.repeats;
-      const ageMs = record && (this.clock.timeOfDay?.() ?? this.clock.now()) - record.atMs;
+      const ageMs = record && timeOfDay(this.clock) - record.atMs;
       const surplus = standby.state === 'mirror' ? gauge.surplus : undefined;
       const readFailure = watch.quotaFailure ?? gauge.failure ?? this.options.listingFailure?.();
       return {

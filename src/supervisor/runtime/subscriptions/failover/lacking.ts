@@ -3,6 +3,7 @@
  * `lacking` in the failover record says. So that field is stored before a standby becomes a mirror, and goes only after a comparison.
  */
 
+import { timeOfDay } from '../../../../platform/index.js';
 import { totalOf } from '../../../core/recovery-point/index.js';
 import type { Clock, SubscriptionCluster } from '../../../ports/index.js';
 import { backlogsOn } from './backlog-gauge.js';
@@ -23,7 +24,7 @@ export async function compareBacklogs({ subscription, from, to }: Standby) {
 export async function storeLacking({ subscription, from, to }: Standby, lacking: number, clock: Clock): Promise<void> {
   if (lacking === 0) return;
   const records = to.failoversFrom(from.cluster);
-  const record = (await records.load()).get(subscription) ?? { atMs: Math.floor(clock.timeOfDay?.() ?? clock.now()) };
+  const record = (await records.load()).get(subscription) ?? { atMs: Math.floor(timeOfDay(clock)) };
   if (record.lacking !== lacking) await records.write(subscription, { ...record, lacking });
 }
 
