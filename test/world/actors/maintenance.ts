@@ -75,11 +75,18 @@ export class Maintenance {
     if (code === 'failoverAtRisk' && cause.includes('an unfinished switch')) operator.settleStop(direction);
     if (code === 'failoverAtRisk' && cause.includes('until consumers acknowledge')) this.endWait(direction);
     if (code === 'failoverAtRisk' && cause.includes('no position of the consumers')) this.letConsumerRun(direction);
+    if (code === 'failoverAtRisk' && cause.startsWith(`${direction.from} has no subscription`)) this.prepare(direction);
     const isTooSmall = uses(mix, 'smallDestination') && direction.from === 'a' && direction.to === 'b';
     if (code === 'entryHeld' && isTooSmall) this.skip(direction);
     // The manual: a process that a full quota refuses lets the pin pass its copies, which the next process then cannot find.
     const isPinLost = code === 'segmentStopped' && cause.startsWith('pinLost');
     if (isPinLost && record.counts.has('broker:quotaRefusal')) this.resetDirection(direction, undefined);
+  }
+
+  /** isthmus creates a mirror only while the consumers' cluster responds. After its loss, the manual lets the operator create it. */
+  private prepare({ topic, from }: Direction): void {
+    const { operator, consumers, broken } = this.world;
+    if (broken.has(consumers.get(topic)?.broker.name ?? '')) operator.createSubscription(topic, from);
   }
 
   /** No application needs the subscription that isthmus has created with the topic. It stays until the faults have ended. */

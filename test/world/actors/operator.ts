@@ -99,7 +99,7 @@ export class Operator extends Commands<World> {
   }
 
   /** The manual: if the standby lacks the subscription at a failover, create it before the consumers start. */
-  private createSubscription(topic: string, cluster: string): void {
+  createSubscription(topic: string, cluster: string): void {
     const { controller, disk, isUp } = this.world.broker(cluster);
     const layout = disk.scalables.get(topic);
     if (isUp && layout?.subscriptions.has(BILLING) === false)

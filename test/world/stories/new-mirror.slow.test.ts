@@ -76,6 +76,17 @@ describe('a failover of a scalable topic asks, and the old cluster keeps the bac
   });
 });
 
+story('a switch back leaves what the mirror lacked, also if it is confirmed', async (stage) => {
+  void stage.start(NAMED);
+  await untilMirror(stage);
+  await expectKeptBacklog(stage);
+  const { code, said } = await run('switch --all --from west --to east --yes');
+  expect([code, said]).toEqual([
+    0,
+    expect.stringMatching(/^2 entries .*\n.*consumers on east continue with 10 messages/),
+  ]);
+});
+
 story('a failover asks nothing once the consumers have processed what the new mirror lacks', async (stage) => {
   const { east, west } = stage;
   void stage.start(NAMED);
@@ -110,6 +121,9 @@ it.for([0, 60])(
       west.consume();
       await wait(90);
       expect(east.open.filter((one) => one.startsWith('old'))).toHaveLength(10);
+      west.disconnect();
+      const back = await command(`${classic.TOPIC} billing --from west --to east --yes`, 'east');
+      expect([back.code, east.open.map((one) => one.slice(0, 3))]).toEqual([0, Array(10).fill('old')]);
     }),
 );
 

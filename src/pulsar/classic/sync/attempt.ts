@@ -93,17 +93,17 @@ export class Attempt {
     return storeRoles(view, this.name, () => view.of(this.name).rolesFor(activation, kind, notes), model);
   }
 
-  /** Plans the acknowledgements of one cluster on another, and says how the two differ. */
-  async survey(source: ClusterView, destination: ClusterView) {
+  /** Plans the acknowledgements of one cluster on another, and says how the two differ. See `ClassicDestination` for the time. */
+  async survey(source: ClusterView, destination: ClusterView, mayLackUpToMs?: () => number | undefined) {
     const { name, others } = this;
     const direction = new StandbyDirection(source, destination, this.reading);
     const refresh = (view: ClusterView) => view.refresh(() => true);
     // A third cluster that does not answer only leaves the messages of its producers unproven.
     if (!this.options.isDryRun) await Promise.allSettled(others.map(refresh));
-    await direction.survey([name], await direction.snapshot(refresh, others));
+    await direction.survey([name], await direction.snapshot(refresh, others), mayLackUpToMs?.());
     // The source can delete consumed entries while they are read. The second survey knows that.
     const snapshot = await direction.snapshot(refresh, others);
-    await direction.survey([name], snapshot);
+    await direction.survey([name], snapshot, mayLackUpToMs?.());
     const plans = direction.plan(name);
     return { direction, snapshot, plans, ...direction.differenceOf(name, plans) };
   }

@@ -64,7 +64,7 @@ export class StandbyDirection {
   }
 
   /** Changes nothing, and leaves out a partition that a cluster does not report. It costs only what is new since the last call. */
-  async survey(names: readonly string[], snapshot: Snapshot): Promise<void> {
+  async survey(names: readonly string[], snapshot: Snapshot, mayLackUpToMs?: number): Promise<void> {
     const { sources, earlier, oldClusters } = snapshot;
     const { from, to, options, transfers: before } = this;
     // A transfer that fails halfway cannot continue.
@@ -96,6 +96,7 @@ export class StandbyDirection {
           marks,
           oldClusters,
           isIncomplete: role?.isIncomplete,
+          mayLackUpToMs,
           ...sideOf(to.cluster, name, there),
         };
         const originalAtMs = await here.subscribedAtMs(name);

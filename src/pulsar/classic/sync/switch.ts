@@ -52,7 +52,9 @@ async function trySwitch(
   const { differences, stillMissing } = await attempt.compare(await attempt.refuseRunning(from, to), !isDryRun);
   const missing = sumOf(differences, 'missing');
   const skipped = sumOf(differences, 'skipped');
-  const { direction, snapshot, plans, difference, unsynced } = await attempt.survey(from, to);
+  const { direction, snapshot, plans, difference, unsynced } = await attempt.survey(from, to, () =>
+    replacedAtMs(attempt),
+  );
   const facts = { ...to.of(name).facts(from.of(name)), difference };
   const withoutEvidence = maySwitchUnasked(isFromActive(attempt), facts, attempt.options.isByPattern) ? 0 : unsynced;
   const isPossible = !isDryRun && (missing + skipped === 0 || isForced);
@@ -79,6 +81,11 @@ async function trySwitch(
     withoutEvidence,
     lacksPositions: plans.some(({ lacksPositions }) => lacksPositions),
   };
+}
+
+/** If a failover has left `to` with a backlog that only it may have, returns the time of that failover, which is its term. */
+function replacedAtMs({ from, to, name, stored }: Attempt): number | undefined {
+  return to.of(name).facts(from.of(name)).role === 'kept' ? stored?.term : undefined;
 }
 
 /**

@@ -109,9 +109,11 @@ export function joinRoles(a: ClusterRoles, b: ClusterRoles): ClusterRoles {
   const created = [...(a.created ?? []), ...(b.created ?? [])];
   const copied = [...(a.copied ?? []), ...(b.copied ?? [])];
   if (a.declaredAtMs !== b.declaredAtMs) {
-    const later = a.declaredAtMs > b.declaredAtMs ? a : b;
+    const [later, earlier] = a.declaredAtMs > b.declaredAtMs ? [a, b] : [b, a];
+    // A failover reads only one copy, which can lack the newest mirror. That one still belongs to no application.
+    created.push(...namesOf(earlier.mirrors, earlier.orphans));
     // A command changes nothing about who has created a subscription.
-    return created.length + copied.length === 0 ? later : tidied({ ...later, created, copied });
+    return tidied({ ...later, created, copied });
   }
   const isFirst = a.moves === b.moves ? (a.active ?? '') >= (b.active ?? '') : a.moves > b.moves;
   const usedOtherwise = [a, b].flatMap(({ used, usedInOutage }) => namesOf(used, usedInOutage));
@@ -189,6 +191,19 @@ export function declareFailover(
   if (roles.active === lost && isSureMirror(factsOf(roles, to))) return declared;
   if (isApplication && haveConsumersComeFirst(roles, lost, to)) return declared;
   return stopped;
+}
+
+/**
+ * For a switch back to `to`: the time up to which its messages may never have reached the subscription of the cluster that has
+ * replaced it. `failover` is the record from which that cluster has taken over.
+ */
+export function mayLackUpToMs(
+  roles: ClusterRoles,
+  to: string,
+  failover: { readonly lacking?: number | undefined } | undefined,
+): number | undefined {
+  const wasComplete = failover !== undefined && failover.lacking === undefined;
+  return roleOf(roles, to) === 'kept' && !wasComplete ? roles.declaredAtMs : undefined;
 }
 
 /** What a cluster knows about the acknowledgements of a subscription. */

@@ -28,6 +28,7 @@
  * The argument assumes that the source deletes only acknowledged entries. A message that the source's broker drops from the
  * subscription (TTL, quota) counts as acknowledged: consumers that stayed would not get it either. `mayHaveDeletedUnread`
  * recognises a subscription that does not keep its sealed segments. Nothing is acknowledged for such a subscription.
+ * `mayLackUpToMs` recognises a standby that may have deleted messages before it had the subscription.
  *
  * Without evidence, a message stays unacknowledged (plan.ts), and the announced number of redeliveries includes it.
  */

@@ -96,7 +96,7 @@ it.each([
 });
 
 it.each([
-  ['first mirrors', FIRST, switched(NO_ROLES, 'a', 'b')],
+  ['first mirrors', FIRST, switched(createdOn('b', 'c'), 'a', 'b')],
   ['a stop', look(FIRST, 'b'), switched(FIRST, 'a', 'b')],
   ['a stop in an outage', look(FIRST, 'c', 'a', 'a'), switched(FIRST, 'a', 'b')],
 ])('a process that stores %s from an old view does not undo a switch', (_, old, declared) => {
@@ -111,6 +111,14 @@ it('the roles remember who has created a subscription beyond a command, until it
   const joined = joinRoles(switched(NO_ROLES, 'b', 'a'), createdOn('b', 'c'));
   expect(CLUSTER_ROLES.parse(CLUSTER_ROLES.format(joined)).created).toEqual(['c']);
   expect(look(joined, 'a')).toMatchObject({ mirrors: ['b', 'c'], created: undefined });
+});
+
+it('a mirror that a failover has not known follows the new active cluster', () => {
+  const failover = failedOver(look(createdOn('b'), 'a', 'a'));
+  expect(summary(failover)).toBe('mirror active none');
+  for (const joined of [joinRoles(FIRST, failover), joinRoles(failover, FIRST)])
+    expect(summary(look(joined, 'b'))).toBe('mirror active mirror');
+  expect(summary(look(joinRoles({ ...FIRST, orphans: ['c'] }, failover), 'b'))).toBe('mirror active none');
 });
 
 it('a failover keeps the setting that shows that the subscription was synced', () => {

@@ -37,6 +37,8 @@ export interface ClassicDestination extends ClassicSide {
   readonly marks: Marks;
   /** See `Role`. If it is true, each survey looks for skipped messages. */
   readonly isIncomplete?: boolean | undefined;
+  /** The source's subscription may have lacked the messages that were published up to this time, so their deletion proves nothing. */
+  readonly mayLackUpToMs?: number | undefined;
 }
 
 export interface ClassicPlan {
@@ -247,7 +249,9 @@ export class ClassicTransfer {
     const { replicatedFrom = destination.cluster, replicateTo, publishTimeMs } = entry.metadata;
     if (replicatedFrom !== source.cluster && replicateTo.length > 0 && !replicateTo.includes(source.cluster))
       return 'passed';
-    const doubts = { isNew, mayBeForgotten: hasReached(marks.forgotten, at), mayBeLost: hasReached(marks.lost, at) };
+    const mayLack = destination.mayLackUpToMs !== undefined && publishTimeMs <= destination.mayLackUpToMs;
+    const mayBeForgotten = mayLack || hasReached(marks.forgotten, at);
+    const doubts = { isNew, mayBeForgotten, mayBeLost: hasReached(marks.lost, at) };
     const state = twin === undefined ? 'unnamed' : this.evidence.stateOf({ at, ...twin }, doubts);
     this.lacksPositions ||= state === 'unnamed';
     // The origin was upgraded since. Later copies from before that can have the position that a retry has passed on.

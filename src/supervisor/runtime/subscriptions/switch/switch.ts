@@ -4,7 +4,7 @@ import type { Codecs } from '../../../../modules/entry/index.js';
 import { IsthmusError, show } from '../../../../modules/errors.js';
 import { isReplaced } from '../../../../modules/layout/index.js';
 import { allEnded, systemClock, withSignals } from '../../../../platform/index.js';
-import { isAccountedFor, mayHaveDeletedUnread, maySwitch } from '../../../core/subscriptions/index.js';
+import { isAccountedFor, mayHaveDeletedUnread, mayLackUpToMs, maySwitch } from '../../../core/subscriptions/index.js';
 import type { Clock } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic, waitForArrivals } from '../arrival.js';
 import { eachOnce, withAttempts, withLock } from '../attempts.js';
@@ -111,11 +111,14 @@ async function attempt(
   const before = await layoutOf(source);
   return withLock(source, subscription, (from) =>
     withLock(destination, subscription, async (to) => {
+      const failover = (await source.failoversFrom(to.cluster).load()).get(subscription);
+      const rolesBefore = await loadRoles([source, destination], subscription);
       const { apply, messages, ...planned } = await planCountedTransfer({
         from,
         to,
         codecs,
         signal,
+        mayLackUpToMs: mayLackUpToMs(rolesBefore, to.cluster, failover),
         storedRanges: await destination.storedRanges?.(),
         arrived: (cluster) =>
           waitForArrivals(cluster, { ...options, judged: cluster === options.from ? options.to : undefined }),

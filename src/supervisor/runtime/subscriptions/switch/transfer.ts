@@ -1,9 +1,9 @@
 /** Transfers a subscription's acknowledgements to another cluster, so that its consumers can resume there without loss. */
 
-import { type Codecs, hasReached } from '../../../../modules/entry/index.js';
+import { type Codecs, hasReached, parseEntry } from '../../../../modules/entry/index.js';
 import { IsthmusError } from '../../../../modules/errors.js';
 import { type Arrivals, TransferPlan, Unacknowledged } from '../../../core/subscriptions/index.js';
-import type { LockedSubscription } from '../../../ports/index.js';
+import type { DeliveredEntry, LockedSubscription } from '../../../ports/index.js';
 import { applyPlan } from '../apply-plan.js';
 
 /** The options of `planTransfer`. */
@@ -21,6 +21,8 @@ export interface TransferOptions {
    * in that backlog may be unread. Default: false.
    */
   readonly mayHaveDeletedUnread?: () => Promise<boolean>;
+  /** The subscription on `from` may have lacked the messages that were published up to this time, so they stay. @internal */
+  readonly mayLackUpToMs?: number | undefined;
   /** True if `to` is the destination of a move from `from`. */
   readonly isMove?: boolean;
   /** See `SubscriptionCluster.storedRanges`, for the cluster of `to`. Default: no limit. */
@@ -66,7 +68,7 @@ export async function planTransfer(options: TransferOptions): Promise<PlannedTra
 export async function planCountedTransfer(
   options: TransferOptions,
 ): Promise<PlannedTransfer & { readonly messages: number }> {
-  const { from, to, arrived, codecs, onReading, signal } = options;
+  const { from, to, arrived, codecs, mayLackUpToMs, onReading, signal } = options;
   // Freeze acknowledgements on the consumers' old cluster: the first call on a `LockedSubscription` takes the lock. Then wait
   // until the target cluster has caught up with the old cluster.
   await from.ends();
@@ -79,7 +81,9 @@ export async function planCountedTransfer(
   const unacknowledged = new Unacknowledged(from.cluster, await arrived(from.cluster), codecs, options.isMove);
   onReading?.(from.cluster);
   await from.read((_, entry) => unacknowledged.add(entry), { signal });
-  const isUnproven = (await options.mayHaveDeletedUnread?.()) ?? false;
+  const mayHaveDeletedUnread = (await options.mayHaveDeletedUnread?.()) ?? false;
+  const isUnproven = ({ bytes }: DeliveredEntry) =>
+    mayHaveDeletedUnread || (mayLackUpToMs !== undefined && parseEntry(bytes).metadata.publishTimeMs <= mayLackUpToMs);
   await arrived(to.cluster);
   const plan = new TransferPlan();
   onReading?.(to.cluster);
@@ -87,7 +91,9 @@ export async function planCountedTransfer(
     (segmentId, entry) => {
       const needed = unacknowledged.needed(entry, to.cluster, segmentId);
       const isNew = !hasReached(ends.get(segmentId), entry.position);
-      plan.of(segmentId).addDelivered(entry, isNew || needed === 'all' ? 'all' : isUnproven ? 'unproven' : needed);
+      plan
+        .of(segmentId)
+        .addDelivered(entry, isNew || needed === 'all' ? 'all' : isUnproven(entry) ? 'unproven' : needed);
     },
     { signal },
   );
