@@ -1,22 +1,14 @@
 /** Creates the subscription of a standby on a scalable topic. Pulsar starts it at the first message that the topic has retained. */
 import { IsthmusError } from '../../../modules/errors.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
-import { EVICTION, type NamespaceLimits, partitionIn } from '../admin/index.js';
+import { type NamespaceLimits, partitionIn } from '../admin/index.js';
 import { required } from '../topic/index.js';
 import { lockSubscription } from './locked.js';
 import { type PulsarSubscriptionOptions, statisticsOf } from './observe.js';
+import { mayBlock, NEAR_QUOTA, shareOf } from './quota-share.js';
 import { segmentTopicsOf } from './segments.js';
 
-/** The share of a quota from which a backlog counts as near it. */
-export const NEAR_QUOTA = 0.8;
-
 type Quota = NamespaceLimits['backlogQuota'];
-export type KnownQuota = Exclude<Quota, 'unknown' | undefined>;
-
-/** The limits show one action for both kinds of quota, so with both kinds, the other one may block. */
-export function onlyEvicts({ policy, bytes, seconds }: KnownQuota): boolean {
-  return policy === EVICTION && (bytes === 0 || seconds === 0);
-}
 
 /** Returns false if the topic has a subscription of that name already. */
 export async function createSubscription(
@@ -51,13 +43,12 @@ export async function coverSealed(options: PulsarSubscriptionOptions): Promise<v
 
 /** Only active segments have producers. No message of a segment is older than the segment. */
 async function mayFillQuota({ admin, cluster, topic }: PulsarSubscriptionOptions, quota: Quota): Promise<boolean> {
-  if (quota === undefined || quota === 'unknown' || onlyEvicts(quota)) return false;
-  const isNear = (value: number, limit: number) => limit > 0 && value >= NEAR_QUOTA * limit;
+  if (!mayBlock(quota)) return false;
   for (const { segmentId, createdAtMs } of required(await admin.layout(topic), cluster).active) {
     const read = await admin.readTopic(topic, `/segments/${segmentId}/stats`, partitionIn);
     const storageSize = required(read, `${cluster}, segment ${segmentId}`).storageSize ?? 0;
     const ageSeconds = storageSize > 0 ? (timeOfDay(systemClock) - createdAtMs) / 1_000 : 0;
-    if (isNear(storageSize, quota.bytes) || isNear(ageSeconds, quota.seconds)) return true;
+    if (shareOf([{ bytes: storageSize, ageSeconds }], quota) >= NEAR_QUOTA) return true;
   }
   return false;
 }

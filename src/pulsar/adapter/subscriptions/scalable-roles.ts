@@ -11,8 +11,9 @@ import { CLIENT_VERSION, isTaken, reasonOf } from '../protocol/index.js';
 import { askConsumer } from '../reading/index.js';
 import type { StateTopic } from '../state/index.js';
 import { recentLimits, required } from '../topic/index.js';
-import { coverSealed, createSubscription, type KnownQuota, NEAR_QUOTA, onlyEvicts } from './creation.js';
+import { coverSealed, createSubscription } from './creation.js';
 import { type PulsarSubscriptionOptions, segmentStatistics, statisticsOf } from './observe.js';
+import { mayBlock, NEAR_QUOTA, onlyEvicts, type SegmentBacklog, shareOf } from './quota-share.js';
 import { segmentTopicsOf } from './segments.js';
 
 /** The types with which stream and queue consumers connect to a segment. `touch` has the remaining one. */
@@ -68,8 +69,8 @@ export function scalableRoles(
       const isLocked = (one: SegmentStatistics) =>
         one?.consumers.some(({ clientVersion }) => clientVersion === CLIENT_VERSION);
       const hasTrace = found.some((one) => CONSUMER_TYPES.includes(one?.type) && !isLocked(one));
-      const quota = (await orUndefined(limits))?.backlogQuota ?? 'unknown';
-      const quotaShare = quota === 'unknown' || onlyEvicts(quota) ? undefined : shareOf(found, quota);
+      const quota = (await orUndefined(limits))?.backlogQuota;
+      const quotaShare = mayBlock(quota) ? shareOf(backlogsIn(found), quota) : undefined;
       return { isConnected: consumers > 0, hasConsumers: consumers > 0 || hasTrace, quotaShare };
     },
     async nearQuota(subscription) {
@@ -78,7 +79,7 @@ export function scalableRoles(
       const { backlogs, unavailable } = await statisticsOf({ ...options, subscription });
       const withBacklog = [...backlogs].flatMap(([segmentId, entries]) => (entries > 0 ? segmentId : []));
       const found = await segments(subscription, withBacklog);
-      if (shareOf(found, quota) < NEAR_QUOTA) {
+      if (shareOf(backlogsIn(found), quota) < NEAR_QUOTA) {
         if (unavailable.length > 0) throw new Error(`${options.cluster} does not report segment ${unavailable[0]}`);
         return undefined;
       }
@@ -98,11 +99,8 @@ export function scalableRoles(
 
 type SegmentStatistics = Awaited<ReturnType<typeof segmentStatistics>>;
 
-/** Each segment has the whole quota. */
-function shareOf(segments: readonly SegmentStatistics[], { bytes, seconds }: KnownQuota): number {
-  const share = (value: unknown, limit: number) => (limit > 0 && Number(value) > 0 ? Number(value) / limit : 0);
-  const withBacklog = segments.filter((one) => one !== undefined && one.backlog > 0);
-  return Math.max(0, ...withBacklog.flatMap((one) => [share(one?.bytes, bytes), share(one?.ageSeconds, seconds)]));
+function backlogsIn(segments: readonly SegmentStatistics[]): SegmentBacklog[] {
+  return segments.flatMap((one) => (one !== undefined && one.backlog > 0 ? one : []));
 }
 
 async function touch(options: PulsarSubscriptionOptions) {
