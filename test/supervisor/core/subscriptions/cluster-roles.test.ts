@@ -121,6 +121,15 @@ it('a mirror that a failover has not known follows the new active cluster', () =
   expect(summary(look(joinRoles({ ...FIRST, orphans: ['c'] }, failover), 'b'))).toBe('mirror active none');
 });
 
+it('a standby on which consumers have acknowledged becomes no mirror after a failover that has not known it', () => {
+  const failover = failedOver(look(createdOn('b'), 'a', 'a'));
+  const onC = look(FIRST, 'c', 'a', 'a');
+  expect(roleOf(onC, 'c')).toBe('used');
+  // The consumers on c have left, and an unload has erased their trace.
+  const joined = joinRoles(joinRoles(failover, FIRST), onC);
+  expect(roleOf(look(joined, 'b'), 'c')).not.toBe('mirror');
+});
+
 it('a failover keeps the setting that shows that the subscription was synced', () => {
   expect(CLUSTER_ROLES.format(failedOver(FIRST))).toMatchObject({ version: 1, active: 'b', setting: 'a' });
 });
