@@ -88,6 +88,11 @@ export interface FailoverRecord {
   readonly repeats?: number;
   /** The entries of the consumers' backlog that a failover may skip, as after a rewind, or on a new mirror. Absent without a sign of any. */
   readonly lacking?: number;
+  /**
+   * A standby that got the subscription late may have deleted messages that were published up to this time. Absent once the consumers
+   * have acknowledged all of them.
+   */
+  readonly lackingUpToMs?: number;
   /** True if the backlog of the consumers has entries that `evidence` shows as acknowledged. */
   readonly isRewound?: boolean;
   /** The positions that a failover may acknowledge. Store it unchanged. Without it, a failover acknowledges nothing. */

@@ -2,6 +2,7 @@
 
 import { failOverSubscription, type SubscriptionCluster, switchSubscription } from '../../../src/index.js';
 import { supervisedCluster } from '../../../src/pulsar/adapter/cluster/index.js';
+import { mayLack } from '../../../src/supervisor/core/subscriptions/index.js';
 import { declareMirror, loadRoles, resyncSubscription } from '../../../src/supervisor/runtime/index.js';
 import { BILLING } from '../plan/mix.js';
 import type { World } from '../world.js';
@@ -74,7 +75,7 @@ export class Operator extends Commands<World> {
       const standby = cluster(to);
       const roles = standby && (await loadRoles([standby], BILLING));
       const wasMirror = roles?.active === lost && roles.mirrors.includes(to);
-      const isIncomplete = async () => (await standby?.failoversFrom(lost).load())?.get(BILLING)?.lacking !== undefined;
+      const isIncomplete = async () => mayLack((await standby?.failoversFrom(lost).load())?.get(BILLING));
       const wasIncomplete = await isIncomplete();
       const result = standby && (await failOverSubscription({ subscription: BILLING, lost, to: standby }));
       // A failover to a standby that was no mirror, or lacked messages, leaves the old cluster stopped.

@@ -1,4 +1,4 @@
-/** A switch back after a failover must keep what the standby lacked, and must not repeat what consumers have processed there. */
+/** A switch back after a failover must keep what the standby lacked, and repeat as little else as it can. */
 import { describe, expect, it } from 'vitest';
 import * as classic from '../../pulsar/classic/sync/standby-stage.js';
 import { onModels } from '../on-model.js';
@@ -62,7 +62,7 @@ describe('a scalable topic', () => {
     expect([stage.east.backlog(), stage.problems()]).toEqual([0, []]);
   });
 
-  story('a switch back repeats no message that west still stores and has acknowledged', async (stage) => {
+  story('a switch back repeats no message that is newer than the mirror', async (stage) => {
     await lack(stage, 10);
     await stage.east.send(200, { seconds: 90 });
     await failOver(stage, 200);
@@ -105,13 +105,12 @@ describe('a scalable topic', () => {
     expect((await run(BACK)).said).toContain('continue with 1 messages');
   });
 
-  story('a switch back repeats nothing after a failover to a complete subscription without a record', async (stage) => {
+  story('a switch back keeps the old backlog, and says so, if no record shows that west had it', async (stage) => {
     stage.west.subscribe();
     await stage.start(NAMED);
     await stage.east.send(200);
     await failOver(stage, 200);
-    await run(BACK);
-    expect(stage.east.backlog()).toBe(0);
+    expect((await run(BACK)).said).toContain('up to 200 of them may be repeats');
   });
 
   story('a switch back repeats nothing after a failover to a complete mirror', async (stage) => {
@@ -177,18 +176,21 @@ describe('a classic topic', () => {
     expect(oldOn(stage.east)).toBe(10);
   });
 
-  classicStory('a switch back keeps that backlog if consumers have worked on east before the failover', async (stage) => {
-    const { east } = stage;
-    await lack(stage, 10);
-    east.connect();
-    east.consume(...east.open.slice(2));
-    await wait(30);
-    east.disconnect();
-    await failOver(stage);
-    expect(oldOn(east)).toBe(8);
-    await switchBack(stage);
-    expect(oldOn(east)).toBe(8);
-  });
+  classicStory(
+    'a switch back keeps that backlog if consumers have worked on east before the failover',
+    async (stage) => {
+      const { east } = stage;
+      await lack(stage, 10);
+      east.connect();
+      east.consume(...east.open.slice(2));
+      await wait(30);
+      east.disconnect();
+      await failOver(stage);
+      expect(oldOn(east)).toBe(8);
+      await switchBack(stage);
+      expect(oldOn(east)).toBe(8);
+    },
+  );
 
   for (const seconds of [0, 60]) {
     classicStory(`a second failover ${seconds} s after a switch back keeps that backlog`, async (stage) => {
@@ -212,14 +214,32 @@ describe('a classic topic', () => {
     expect(supervisor.status().problems).toEqual([]);
   });
 
-  classicStory('a switch back repeats no message that the mirror had and has deleted since', async (stage) => {
-    await lack(stage, 1);
-    stage.east.publish('had', 200);
-    await wait(30);
-    await failOver(stage);
-    for (const partition of stage.west.partitions) partition.roll();
-    await wait(30);
-    await switchBack(stage);
-    expect(stage.east.open.length).toBe(1);
-  });
+  classicStory(
+    'a switch back keeps all older messages that an incomplete mirror has deleted, and says so',
+    async (stage) => {
+      await lack(stage, 1);
+      stage.east.publish('had', 200);
+      await wait(30);
+      await failOver(stage);
+      for (const partition of stage.west.partitions) partition.roll();
+      await wait(30);
+      expect((await switchBack(stage)).said.join()).toContain('up to 201 of them may be repeats');
+      expect(stage.east.open.length).toBe(201);
+    },
+  );
+
+  classicStory(
+    'the remedy for a forgotten failover command keeps the backlog that the mirror lacked',
+    async (stage) => {
+      const { east, west } = stage;
+      await lack(stage, 10);
+      west.publish('new', 2);
+      west.connect();
+      west.consume();
+      await wait(60);
+      const { code, said } = await say(stage, '--from east --to west --yes');
+      await wait(120);
+      expect([code, said.join(), oldOn(east)]).toEqual([0, expect.stringContaining('east keeps its backlog'), 10]);
+    },
+  );
 });

@@ -231,6 +231,7 @@ export const { format: formatSubscription, parse: parseSubscription } = stored<F
   atMs: integer,
   repeats: optional(integer),
   lacking: optional(integer),
+  lackingUpToMs: optional(integer),
   isRewound: optional(flag),
   evidence: plain((json) => json),
 });

@@ -9,7 +9,7 @@ import {
   maySwitchUnasked,
 } from '../../../supervisor/core/subscriptions/index.js';
 import type { SwitchResult } from '../../../supervisor/runtime/subscriptions/index.js';
-import { isSynced, type Replaced, type WatchedSubscription, wasMirrorOf } from '../decide/index.js';
+import { isSynced, type Replaced, type RoleNotes, type WatchedSubscription, wasMirrorOf } from '../decide/index.js';
 import { type Attempt, attempts, type CommandOptions } from './attempt.js';
 import { sumOf } from './direction.js';
 import { createMissing } from './mirrors.js';
@@ -59,7 +59,9 @@ async function trySwitch(
   const withoutEvidence = maySwitchUnasked(isFromActive(attempt), facts, attempt.options.isByPattern) ? 0 : unsynced;
   const isPossible = !isDryRun && (missing + skipped === 0 || isForced);
   const isApplied = isPossible && (withoutEvidence === 0 || (await attempt.options.confirm(withoutEvidence)));
+  const unproven = sumOf(plans, 'unproven');
   if (isApplied) {
+    const isIncomplete = unproven > 0 && replacedAtMs(attempt) !== undefined;
     // The wait for the replicators, the comparison and the question can have taken any time.
     await attempt.refuseRunning(from, to);
     onBegun();
@@ -67,10 +69,9 @@ async function trySwitch(
     await to.acknowledge(plans, 'stored');
     await direction.storeMarks(name, plans, ['forgotten']);
     // A mirror would lose the messages that a forced switch leaves behind.
-    await turn(attempt, skipped + missing > 0 ? 'kept' : 'mirror');
+    await turn(attempt, skipped + missing > 0 ? 'kept' : 'mirror', { isIncomplete });
   }
   const messages = sumOf(plans, 'messages');
-  const unproven = sumOf(plans, 'unproven');
   const unstoredRanges = Math.max(...plans.map(({ ranges }) => ranges)) - storedRanges;
   return {
     ...{ isApplied, acknowledged: sumOf(plans, 'entries'), divided: 0, unproven, notDelivered: missing + skipped },
@@ -83,9 +84,10 @@ async function trySwitch(
   };
 }
 
-/** If a failover has left `to` with a backlog that only it may have, returns the time of that failover, which is its term. */
+/** If a failover can have left `to` with a backlog that only it has, returns the time of the last failover. Terms begin there. */
 function replacedAtMs({ from, to, name, stored }: Attempt): number | undefined {
-  return to.of(name).facts(from.of(name)).role === 'kept' ? stored?.term : undefined;
+  const { role } = to.of(name).facts(from.of(name));
+  return role === 'kept' || role === 'used' || from.of(name).isIncomplete ? stored?.term : undefined;
 }
 
 /**
@@ -100,20 +102,20 @@ function isFromActive({ from, to, name, stored, options }: Attempt): boolean | u
 }
 
 /** The old cluster comes first. Otherwise a follower could take its last acknowledgements for consumers that have come back. */
-async function turn(attempt: Attempt, left: 'mirror' | 'kept'): Promise<void> {
+async function turn(attempt: Attempt, left: 'mirror' | 'kept', notes?: RoleNotes): Promise<void> {
   const activation = attempt.next(attempt.to);
-  await attempt.store(attempt.from, activation, left);
+  await attempt.store(attempt.from, activation, left, notes);
   await attempt.store(attempt.to, activation, 'active');
   // A follower may have overwritten the first role. It repairs that of the active cluster itself, but makes no used cluster a mirror.
   await attempt.from.readStatistics();
-  await attempt.store(attempt.from, activation, left);
+  await attempt.store(attempt.from, activation, left, notes);
 }
 
 /**
  * For consumers that already run on `to`: makes `from` their mirror, if that is confirmed. Returns the messages that this has
- * acknowledged there; undefined if nothing was changed.
+ * acknowledged there; undefined if nothing was changed. If `to` may lack a part of the backlog of `from`, that backlog is `kept`.
  */
-export function declareStandby(options: CommandOptions): Promise<number | undefined> {
+export function declareStandby(options: CommandOptions): Promise<number | 'kept' | undefined> {
   return attempts(options, async (attempt) => {
     const { from, to, name } = attempt;
     await allEnded([from.readStatistics(), to.readStatistics()]);
@@ -127,6 +129,10 @@ export function declareStandby(options: CommandOptions): Promise<number | undefi
     const isStoredOnAll = isStored && partitions.every(({ role }) => role?.active === to.cluster);
     const isDone = isStoredOnAll && from.of(name).mirrorUse === 'unused' && !from.of(name).role?.isGuess;
     if (isDone || !(await attempt.options.confirm(unsynced))) return undefined;
+    if (to.of(name).isIncomplete) {
+      await replaceLostCluster(attempt.options);
+      return 'kept';
+    }
     await attempt.refuseRunning(from);
     await from.acknowledge(plans, 'stored');
     await turn(attempt, 'mirror');

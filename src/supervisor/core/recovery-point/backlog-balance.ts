@@ -34,14 +34,16 @@ export class BacklogBalance {
   private standby: number | undefined;
   private synced: number | undefined;
   private dropped = 0;
-  private readings: readonly [number | undefined, number | undefined] = [undefined, undefined];
+  private readings: readonly [number, number] = [0, 0];
+  /** By how many entries the backlog of the standby was smaller at the last reading, also if they are only on their way. */
+  private difference = Number.POSITIVE_INFINITY;
 
   /**
    * By how many entries the backlog of the standby was too small in both of the last two readings. `stored` is the result of an
-   * earlier comparison, which stands in for the readings that are not made yet.
+   * earlier comparison. Only the whole difference lowers it, because the backlog of the replicator also has entries that have arrived.
    */
   lacking(stored = 0): number {
-    return Math.min(...this.readings.map((entries) => entries ?? stored));
+    return Math.max(Math.min(...this.readings), Math.min(stored, this.difference));
   }
 
   /** Notes the entries that isthmus has acknowledged on the standby. Infinite if their number is not known. */
@@ -61,6 +63,7 @@ export class BacklogBalance {
     const fall = Math.max(0, (this.standby ?? there) - there - explained);
     this.dropped = Math.min(lacking, this.dropped + fall);
     this.readings = [this.readings[1], lacking];
+    this.difference = Math.max(0, totalOf(active) - there);
     this.standby = there;
     this.synced = undefined;
     return { missed, skipped: lacking === 0 || this.dropped > 0 ? lacking : undefined };

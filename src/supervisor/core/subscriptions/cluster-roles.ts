@@ -110,10 +110,11 @@ export function joinRoles(a: ClusterRoles, b: ClusterRoles): ClusterRoles {
   const copied = [...(a.copied ?? []), ...(b.copied ?? [])];
   if (a.declaredAtMs !== b.declaredAtMs) {
     const [later, earlier] = a.declaredAtMs > b.declaredAtMs ? [a, b] : [b, a];
-    // A failover reads only one copy, which can lack the newest mirror. That one still belongs to no application.
+    // A failover reads only one copy, which can lack the newest standby. If that was a mirror, it still belongs to no application.
     created.push(...namesOf(earlier.mirrors, earlier.orphans));
+    const used = [...later.used, ...namesOf(earlier.used, namesOf([later.active, ...later.mirrors]))];
     // A command changes nothing about who has created a subscription.
-    return tidied({ ...later, created, copied });
+    return tidied({ ...later, created, copied, used });
   }
   const isFirst = a.moves === b.moves ? (a.active ?? '') >= (b.active ?? '') : a.moves > b.moves;
   const usedOtherwise = [a, b].flatMap(({ used, usedInOutage }) => namesOf(used, usedInOutage));
@@ -193,16 +194,24 @@ export function declareFailover(
   return stopped;
 }
 
+/** The fields of a failover record about the messages that the standby may lack. */
+interface Lack {
+  readonly lacking?: number;
+  readonly lackingUpToMs?: number;
+  readonly isRewound?: boolean;
+}
+
+export function mayLack(record: Lack | undefined): boolean {
+  return (record?.lacking ?? record?.lackingUpToMs) !== undefined;
+}
+
 /**
- * For a switch back to `to`: the time up to which its messages may never have reached the subscription of the cluster that has
- * replaced it. `failover` is the record from which that cluster has taken over.
+ * For a switch to `to`: the time up to which its messages may never have reached the subscription of the switch's source. `record` is
+ * the failover record from `to` on that source.
  */
-export function mayLackUpToMs(
-  roles: ClusterRoles,
-  to: string,
-  failover: { readonly lacking?: number | undefined } | undefined,
-): number | undefined {
-  const wasComplete = failover !== undefined && failover.lacking === undefined;
+export function mayLackUpToMs(roles: ClusterRoles, to: string, record: Lack | undefined): number | undefined {
+  if (record?.lackingUpToMs !== undefined && !record.isRewound) return record.lackingUpToMs;
+  const wasComplete = record !== undefined && !mayLack(record);
   return roleOf(roles, to) === 'kept' && !wasComplete ? roles.declaredAtMs : undefined;
 }
 

@@ -9,6 +9,7 @@ import {
   declareRoles,
   haveConsumersComeFirst,
   joinRoles,
+  mayLack,
   NO_ROLES,
   withoutCopy,
 } from '../../core/subscriptions/index.js';
@@ -98,7 +99,7 @@ export async function hasEarlyConsumers(loss: Loss): Promise<boolean> {
 export async function declareLost(loss: Loss): Promise<void> {
   const { subscription, lost, to, isApplication = false, clock = systemClock } = loss;
   const { roles, report } = await readStandby(loss);
-  const isIncomplete = (await to.failoversFrom(lost).load()).get(subscription)?.lacking !== undefined;
+  const isIncomplete = mayLack((await to.failoversFrom(lost).load()).get(subscription));
   const declared = declareFailover(roles, { lost, isApplication, isIncomplete }, report, timeOfDay(clock));
   await writeRoles(to, subscription, declared);
 }

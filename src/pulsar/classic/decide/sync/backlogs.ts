@@ -11,6 +11,7 @@ import {
 import {
   BacklogSet,
   commonRanges,
+  type Fact,
   type Identity,
   type PositionRanges,
   prefixOf,
@@ -109,17 +110,17 @@ function* firstUncopied(source: ClassicSide, destination: ClassicSide, { upTo, k
 }
 
 /**
- * True if the destination has acknowledged one of the first open messages of the source. It reads only the entries around
- * both positions, because the entries of one origin have the same order on all clusters.
+ * Whether the destination has acknowledged one of the first open messages of the source. It reads only the entries around
+ * both positions, because the entries of one origin have the same order on all clusters. `unknown`: it shows no entry of such an origin.
  */
 export function* hasPassedOpen(
   source: ClassicSide,
   destination: ClassicSide,
   progress: Progress,
   repaired: RepairedOnStandby,
-): Reading<boolean> {
+): Reading<Fact> {
   const open = yield* firstUncopied(source, destination, progress);
-  if (open.length === 0) return false;
+  if (open.length === 0) return 'no';
   const prefix = prefixOf(destination.acknowledged);
   // A destination that has deleted everything has no entry to compare with.
   if (entriesIn(destination, allOf(destination)) === 0) {
@@ -127,7 +128,7 @@ export function* hasPassedOpen(
       [source.cluster, progress.arrived],
       [destination.cluster, prefix],
     ]);
-    return open.some(({ cluster, position }) => hasReached(gone.get(cluster), position));
+    return open.some(({ cluster, position }) => hasReached(gone.get(cluster), position)) ? 'yes' : 'no';
   }
   const next = yield* sample(destination, withoutRanges(allOf(destination), prefix ? [[undefined, prefix]] : []));
   const unseen = open.filter(({ cluster }) => !next.some((one) => one.cluster === cluster));
@@ -144,7 +145,10 @@ export function* hasPassedOpen(
     if (first !== undefined && !isAfter(first.position, position)) return false;
     return [...passed, ...(first ? [first] : [])].some((one) => isLater(one) && hasReached(one.position, position));
   });
-  return !(yield* repaired.hasAll(destination, lacking));
+  if (!(yield* repaired.hasAll(destination, lacking))) return 'yes';
+  const isDue = ({ cluster, position }: Identity) =>
+    cluster !== source.cluster || hasReached(progress.arrived, position);
+  return unseen.some((one) => isDue(one) && passed.every(({ cluster }) => cluster !== one.cluster)) ? 'unknown' : 'no';
 }
 
 const MAX_PASSED = 16 * SAMPLE_ENTRIES;

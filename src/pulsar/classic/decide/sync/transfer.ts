@@ -4,7 +4,7 @@
  */
 
 import { hasReached, isAfter, later, type SourcePosition } from '../../../../modules/entry/index.js';
-import type { Acknowledgement } from '../../../../supervisor/core/subscriptions/index.js';
+import type { Acknowledgement, Fact } from '../../../../supervisor/core/subscriptions/index.js';
 import {
   commonRanges,
   openRuns,
@@ -59,7 +59,7 @@ export interface ClassicPlan {
   readonly lacksPositions: boolean;
   /** True if the destination has acknowledged a message that is unacknowledged on the source. */
   readonly skips: boolean;
-  /** False after the first survey, which does not know yet what the destination should have got. `skips` can then miss a message. */
+  /** False if `skips` can miss a message, as after the first survey, which does not know yet what the destination should have got. */
   readonly isCompared: boolean;
   /** True if an open transaction has kept this plan from reading any new entry of the destination. */
   readonly isBlocked: boolean;
@@ -79,7 +79,7 @@ export class ClassicTransfer {
   private publishedAtMs = 0;
   private lacksPositions = false;
   private isBlocked = false;
-  private skips = false;
+  private skips: Fact = 'no';
   private isCompared = false;
   private firstOpen = { key: undefined as string | undefined, rounds: 0 };
   /** The acknowledgements of the destination after the last plan. */
@@ -139,7 +139,7 @@ export class ClassicTransfer {
     const isSent = first && hasReached(this.arrived, { ledgerId: first.ledgerId, entryId: first.first });
     const key = first && `${first.ledgerId}:${first.first} ${isSent}`;
     this.firstOpen = { key, rounds: key === this.firstOpen.key ? this.firstOpen.rounds + 1 : 0 };
-    const isSuspect = this.isMovedByOthers || this.skips || destination.isIncomplete === true;
+    const isSuspect = this.isMovedByOthers || this.skips === 'yes' || destination.isIncomplete === true;
     if (!isSuspect && this.firstOpen.rounds !== 1) return;
     // The source's newest entries are usually on their way, and would be read for nothing.
     const upTo = isSent && !isSuspect ? this.arrived : 'end';
@@ -225,8 +225,8 @@ export class ClassicTransfer {
       surplus: this.lacksPositions ? 0 : surplusOf(source, destination, pass, this.cuts.earlier),
       ranges: this.expected.filter(([after]) => after !== undefined).length,
       lacksPositions: this.lacksPositions,
-      skips: this.skips,
-      isCompared: this.isCompared,
+      skips: this.skips === 'yes',
+      isCompared: this.isCompared && this.skips !== 'unknown',
       isBlocked: this.isBlocked,
       isStill: first !== undefined && !rangeAt(added, { ledgerId: first.ledgerId, entryId: first.first }),
       marks: laterMarks(this.marks, { lost: this.lastLost() }),

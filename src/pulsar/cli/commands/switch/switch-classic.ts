@@ -23,7 +23,7 @@ import { type Job, NotApplicable, type Report } from '../../jobs.js';
 import { plural } from '../../status/index.js';
 import { namesPattern } from '../../targets.js';
 import { areApplication } from './early-consumers.js';
-import { describeSwitch } from './switch.js';
+import { describeSwitch, keptBacklogText } from './switch.js';
 import { forecastFailover, isUnconfirmed, judgeDryRun, type SwitchFacts } from './switch-classic-verdicts.js';
 
 /** The subscription that is switched, and the names of both clusters. */
@@ -102,6 +102,11 @@ async function offerStandby(given: ReturnType<typeof commandOptions>, names: Nam
     return !isDryRun && report.confirm(`${question}. Continue?`);
   };
   const messages = await declareStandby({ ...given, confirm });
+  if (messages === 'kept') {
+    log(keptBacklogText(names));
+    report.add({ from, to, settled: 0 });
+    return true;
+  }
   if (messages !== undefined) {
     log(
       `${subscription} of ${topic} on ${from} is now a mirror of ${to}. That has acknowledged ${plural(messages, 'message')} there`,

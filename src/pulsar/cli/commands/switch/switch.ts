@@ -126,9 +126,20 @@ export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 
   // The question can have taken any time.
   if ((await from.consumers(subscription)) > 0)
     throw new Error(`applications consume ${subscription} on ${from.cluster}. Stop them first`);
+  if ((await to.failoversFrom(from.cluster).load()).get(subscription)?.lackingUpToMs !== undefined) {
+    await declareLost({ subscription, lost: from.cluster, to });
+    log(keptBacklogText({ topic, subscription, from: from.cluster, to: to.cluster }));
+    return true;
+  }
   await declareMirror({ subscription, active: to, mirror: from });
   log(`${subscription} of ${topic} on ${from.cluster} is now a mirror of ${to.cluster}`);
   return true;
+}
+
+export function keptBacklogText(names: Record<'topic' | 'subscription' | 'from' | 'to', string>): string {
+  const { topic, subscription, from, to } = names;
+  const kept = `${from} keeps its backlog, because ${to} may lack a part of it. Process it there, and then run resync`;
+  return `${to} is now the active cluster of ${subscription} of ${topic}. ${kept}`;
 }
 
 type Described = Pick<SwitchOptions, 'topic' | 'subscription' | 'isDryRun' | 'isForced' | 'log'>;

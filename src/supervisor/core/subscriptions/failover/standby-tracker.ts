@@ -81,6 +81,12 @@ export class StandbyTracker {
     return this.proven?.standby;
   }
 
+  /** Returns a test that holds once the subscription has acknowledged a snapshot that is added after this call. */
+  whenNextIsProven(): () => boolean {
+    const { added } = this;
+    return () => (this.proven?.number ?? 0) > added;
+  }
+
   add(candidate: StandbyCandidate): void {
     this.open.push({ ...candidate, number: ++this.added });
     if (this.open.length > MAX_CANDIDATES) this.open = this.open.filter((_, index) => index % 2 === 0);

@@ -5,7 +5,7 @@ import { messageOf } from '../../../../modules/errors.js';
 import { orUndefined, withTimeLimit } from '../../../../platform/index.js';
 import type { FailoverEffect } from '../../../core/health/index.js';
 import { BacklogBalance, type Backlogs, totalOf } from '../../../core/recovery-point/index.js';
-import { Surplus } from '../../../core/subscriptions/index.js';
+import { mayLack, Surplus } from '../../../core/subscriptions/index.js';
 import type { Clock, StoredEntry, SubscriptionCluster } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic } from '../arrival.js';
 import { firstEntryOn } from '../first-entry.js';
@@ -30,6 +30,8 @@ const MAX_ENTRY_ID = 2n ** 32n;
 export class BacklogGauge {
   /** Why the latest measurement has failed, or lacks the standby. */
   failure: string | undefined;
+  /** True if the latest measurement has found no backlog on the active cluster. */
+  isConsumed = false;
   private balance = new BacklogBalance();
   private readonly moved: MovedBacklog;
   /** The messages that the last advance of the mirror has left, although the consumers have passed them. */
@@ -84,6 +86,7 @@ export class BacklogGauge {
 
   /** `isActive` is false while the consumers belong on another cluster. Never rejects. */
   async measure(isActive: boolean): Promise<void> {
+    this.isConsumed = false;
     let failure: string | undefined;
     const onFailure = (error: unknown): undefined => {
       failure ??= `it is not known what a failover would miss or skip: ${messageOf(error)}`;
@@ -106,6 +109,7 @@ export class BacklogGauge {
     const { ended } = this.syncs;
     const active = await backlogsOn(source, this.subscription);
     const isEmpty = totalOf(active) === 0;
+    this.isConsumed = isEmpty;
     const waiting = isEmpty ? active : await unreplicated();
     const readStandby = () => backlogsOn(clusterOf(topic, to), this.subscription).catch(onStandbyFailure);
     const standby = isEmpty ? active : await readStandby();
@@ -139,8 +143,9 @@ export class BacklogGauge {
   /** Without the backlog of the replicator, entries that are on their way count as lacking. So this only ends a stored doubt. */
   private async compareSizes(): Promise<void> {
     const { topic, from, to } = this.options;
-    if (topic.cluster(to)?.failoversFrom(from).peek(this.subscription)?.lacking === undefined) return;
+    if (!mayLack(topic.cluster(to)?.failoversFrom(from).peek(this.subscription))) return;
     const active = await backlogsOn(clusterOf(topic, from), this.subscription);
+    this.isConsumed = totalOf(active) === 0;
     const unreplicated = new Map(Array.from(active.keys(), (segmentId) => [segmentId, 0]));
     this.balance.add({ active, unreplicated, standby: await backlogsOn(clusterOf(topic, to), this.subscription) });
   }

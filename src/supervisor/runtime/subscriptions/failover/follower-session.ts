@@ -54,11 +54,20 @@ class Followed {
   advanced: StandbyPosition | undefined;
   /** The number of messages that the last advance has kept for lack of evidence. */
   unproven = 0;
+  private lack: { readonly upToMs: number; readonly isPassed: () => boolean } | undefined;
 
   constructor(readonly watch: RoleWatch) {}
 
   get name(): string {
     return this.watch.subscription;
+  }
+
+  /** The stored `lackingUpToMs`, until the consumers have acknowledged all that the source had at that time. */
+  openLack(stored: FailoverRecord | undefined, observedAtMs: number): number | undefined {
+    const upToMs = stored?.lackingUpToMs;
+    if (upToMs === undefined) return undefined;
+    if (this.lack?.upToMs !== upToMs) this.lack = { upToMs, isPassed: this.tracker.whenNextIsProven() };
+    return this.lack.isPassed() || (!this.hasBacklog && observedAtMs > upToMs) ? undefined : upToMs;
   }
 
   /** True if a switch has removed the record, or if the standby has gone back in time to an earlier one. */
@@ -236,9 +245,11 @@ export class FollowerSession {
     const repeats = bound === undefined ? undefined : bound + unproven;
     const rewound = tracker.rewound(this.counter.tallies);
     const lacking = Math.max(rewound, watch.gauge.lacking(stored?.lacking));
+    const lackingUpToMs = followed.openLack(stored, atMs);
     await this.store.write(name, {
       atMs,
       ...(lacking > 0 && { lacking }),
+      ...(lackingUpToMs !== undefined && { lackingUpToMs }),
       ...(rewound > 0 && { isRewound: true }),
       ...(repeats === undefined ? {} : { repeats }),
       ...(evidence === undefined ? {} : { evidence }),

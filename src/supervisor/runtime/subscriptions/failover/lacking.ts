@@ -1,6 +1,7 @@
 /**
  * A standby deletes messages while it lacks the subscription. A failover to it must then leave them on the lost cluster, which only
- * `lacking` in the failover record says. So that field is stored before a standby becomes a mirror, and goes only after a comparison.
+ * the failover record says. So two fields are stored before a standby becomes a mirror. `lacking` causes a question, and goes after
+ * a comparison of sizes. Markers and divided batches can fool that comparison, so `lackingUpToMs` goes only when those messages are consumed.
  */
 
 import { timeOfDay } from '../../../../platform/index.js';
@@ -24,14 +25,18 @@ export async function compareBacklogs({ subscription, from, to }: Standby) {
 export async function storeLacking({ subscription, from, to }: Standby, lacking: number, clock: Clock): Promise<void> {
   if (lacking === 0) return;
   const records = to.failoversFrom(from.cluster);
-  const record = (await records.load()).get(subscription) ?? { atMs: Math.floor(timeOfDay(clock)) };
-  if (record.lacking !== lacking) await records.write(subscription, { ...record, lacking });
+  const nowMs = Math.floor(timeOfDay(clock));
+  const record = (await records.load()).get(subscription) ?? { atMs: nowMs };
+  await records.write(subscription, { ...record, lacking, lackingUpToMs: nowMs });
 }
 
-export async function removeLacking({ subscription, from, to }: Standby): Promise<void> {
+/** `consumedUpToMs` is a stored `lackingUpToMs` after which the active cluster had no backlog. */
+export async function removeLacking({ subscription, from, to }: Standby, consumedUpToMs?: number): Promise<void> {
   const records = to.failoversFrom(from.cluster);
   const record = (await records.load()).get(subscription);
-  if (record?.lacking === undefined || record.isRewound) return;
-  const { lacking: _, ...rest } = record;
-  await records.write(subscription, rest.evidence === undefined ? undefined : rest);
+  if (record === undefined || record.isRewound) return;
+  const { lacking: _, lackingUpToMs, ...rest } = record;
+  if (lackingUpToMs === undefined || lackingUpToMs === consumedUpToMs)
+    await records.write(subscription, rest.evidence === undefined ? undefined : rest);
+  else await records.write(subscription, { ...rest, lackingUpToMs });
 }

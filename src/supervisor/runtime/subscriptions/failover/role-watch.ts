@@ -106,11 +106,15 @@ export class RoleWatch {
 
   /** Compares the backlogs. While consumers are connected, their session stores the result. */
   async measure(isActive: boolean): Promise<void> {
-    await this.gauge.measure(isActive);
-    const { from, to, subscription } = this.direction;
-    const stored = to.failoversFrom(from.cluster).peek(subscription)?.lacking;
-    if (stored === undefined || this.gauge.lacking(stored) > 0 || (await from.consumers(subscription)) > 0) return;
-    await removeLacking(this.direction);
+    const { gauge, direction } = this;
+    const { from, to, subscription } = direction;
+    const stored = () => to.failoversFrom(from.cluster).peek(subscription);
+    const before = stored()?.lackingUpToMs;
+    await gauge.measure(isActive);
+    const lacking = stored()?.lacking;
+    const consumedUpToMs = gauge.isConsumed ? before : undefined;
+    const hasNews = consumedUpToMs !== undefined || (lacking !== undefined && gauge.lacking(lacking) === 0);
+    if (hasNews && (await from.consumers(subscription)) === 0) await removeLacking(direction, consumedUpToMs);
   }
 
   /** The follower of any direction can be the first to store a mirror. */

@@ -5,7 +5,7 @@ import { IsthmusError, show } from '../../../../modules/errors.js';
 import { isReplaced } from '../../../../modules/layout/index.js';
 import { allEnded, systemClock, withSignals } from '../../../../platform/index.js';
 import { isAccountedFor, mayHaveDeletedUnread, mayLackUpToMs, maySwitch } from '../../../core/subscriptions/index.js';
-import type { Clock } from '../../../ports/index.js';
+import type { Clock, FailoverRecord } from '../../../ports/index.js';
 import { clusterOf, type SubscriptionTopic, waitForArrivals } from '../arrival.js';
 import { eachOnce, withAttempts, withLock } from '../attempts.js';
 import { layoutOf } from '../layout.js';
@@ -112,13 +112,13 @@ async function attempt(
   return withLock(source, subscription, (from) =>
     withLock(destination, subscription, async (to) => {
       const failover = (await source.failoversFrom(to.cluster).load()).get(subscription);
-      const rolesBefore = await loadRoles([source, destination], subscription);
+      const lackingUpToMs = mayLackUpToMs(await loadRoles([source, destination], subscription), to.cluster, failover);
       const { apply, messages, ...planned } = await planCountedTransfer({
         from,
         to,
         codecs,
         signal,
-        mayLackUpToMs: mayLackUpToMs(rolesBefore, to.cluster, failover),
+        mayLackUpToMs: lackingUpToMs,
         storedRanges: await destination.storedRanges?.(),
         arrived: (cluster) =>
           waitForArrivals(cluster, { ...options, judged: cluster === options.from ? options.to : undefined }),
@@ -143,11 +143,16 @@ async function attempt(
         return { ...counts, isApplied: false };
       onWaiting(`acknowledging on ${to.cluster}`);
       // The failover records describe consumers that have stopped. A follower starts again when it finds its record removed.
-      await source.failoversFrom(to.cluster).write(subscription, undefined);
+      await source.failoversFrom(to.cluster).write(subscription, recordOfLack(planned.unproven, lackingUpToMs));
       await destination.failoversFrom(from.cluster).write(subscription, undefined);
       await apply();
       await declareMirror({ subscription, active: destination, mirror: source, clock: options.clock });
       return { ...counts, isApplied: true };
     }),
   );
+}
+
+/** The source of the switch becomes a mirror, which still lacks the messages that the switch has left. */
+function recordOfLack(lacking: number, lackingUpToMs: number | undefined): FailoverRecord | undefined {
+  return lacking === 0 || lackingUpToMs === undefined ? undefined : { atMs: lackingUpToMs, lacking, lackingUpToMs };
 }
