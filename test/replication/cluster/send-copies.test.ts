@@ -51,6 +51,22 @@ function rebuildEast({ east }: Stage): void {
 }
 
 describe('the survivors of a lost cluster', () => {
+  it('are compared again once the one that has more begins to send, as when the spokes of a lost hub add each other', async () => {
+    const stage = newRegions();
+    const { east, west, north } = stage;
+    east.create(TOPIC);
+    east.start();
+    for (const spoke of [west, north]) spoke.start({}, { east: spoke.peer('east') });
+    await removeEast(await loseEast(stage));
+    await stage.settle(north.replication.addPeer('west', north.peer('west')));
+    await stage.pass(10_000);
+    await stage.settle(west.replication.addPeer('north', west.peer('north')));
+    await stage.pass(10_000);
+
+    const problem = expect.stringContaining('The cluster "north" lacks messages of "east" that "west" has had');
+    expect(north.replication.status()).toMatchObject({ health: 'unhealthy', problems: [problem] });
+  });
+
   it('are compared again if it reaches one of them after its removal, and then falls silent', async () => {
     const stage = await started();
     const { east, west } = stage;

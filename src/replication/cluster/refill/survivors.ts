@@ -106,10 +106,14 @@ export class Survivors<Data> {
     return watch;
   }
 
-  /** A cluster that comes back from an outage can have been restored. Each start of a process compares for a removed origin. */
+  /**
+   * A cluster that comes back from an outage can have been restored. Each start of a process compares for a removed origin.
+   * What a peer has counts only if it sends to this cluster, which can begin later.
+   */
   #occasion(origin: string, isRemoved: boolean): string {
-    if (isRemoved) return JSON.stringify(this.#peersBeside(origin));
-    const { senders } = this.context;
+    const { senders, incomingOf } = this.context;
+    if (isRemoved)
+      return JSON.stringify(this.#peersBeside(origin).map((name) => [name, incomingOf(name) !== undefined]));
     return JSON.stringify([
       senders.get(origin)?.starts,
       this.#peersBeside(origin).map((name) => [name, senders.get(name)?.starts]),

@@ -47,6 +47,7 @@ async function repair(world: World): Promise<void> {
   await repairLinks(world);
   const lost = hosts.filter((host) => !survivors.includes(host));
   if (lost.length > 0) await time.pass(COMPARISON_MS);
+  for (const note of world.openGiveUps) note();
   for (const { name } of lost) clusterJudge.judgeDifference(name);
 
   // Without a loss, the origins must complete their peers alone.

@@ -22,7 +22,10 @@ export async function sendCopies(
     for (const { peer } of peers) for (const message of lacked) peer.site.givenUp.add(message);
   };
   world.tell(`${host.name} sends the copies of ${origin} with ${JSON.stringify(options)}`);
-  if (options.acceptGaps) noteGivenUp();
+  if (options.acceptGaps) {
+    noteGivenUp();
+    world.openGiveUps.add(noteGivenUp);
+  }
   try {
     const results = (await host.replication?.sendCopiesOf(origin, options)) ?? [];
     world.tell(`${host.name} has sent the copies of ${origin}: ${JSON.stringify(results)}`);
@@ -34,7 +37,7 @@ export async function sendCopies(
     if (!isUnknown || [...host.site.had].some((message) => message.origin === origin)) throw error;
     return peers.map(({ peer }) => ({ ...NOTHING_SENT, peer: peer.name }));
   } finally {
-    if (options.acceptGaps) noteGivenUp();
+    if (world.openGiveUps.delete(noteGivenUp)) noteGivenUp();
   }
 }
 

@@ -31,6 +31,8 @@ export class World {
   clone: Host | undefined;
   /** The origins that have had a clone, or a failover to a clock that is behind. */
   readonly forked = new Set<string>();
+  /** For each call with `acceptGaps` that still runs: notes what it can have given up so far. */
+  readonly openGiveUps = new Set<() => void>();
   /** How often a request of an origin has brought a message that the origin had lost by then. */
   lateArrivals = 0;
   readonly clusterJudge = new ClusterJudge(this);
