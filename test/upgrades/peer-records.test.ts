@@ -10,7 +10,13 @@ import { checkOut } from '../../scripts/releases.js';
 import { systemClock } from '../../src/platform/index.js';
 import { type parseStored, propertiesOf } from '../../src/pulsar/adapter/classic/stored-properties.js';
 import { StateTopic } from '../../src/pulsar/adapter/state/index.js';
-import { memberKey, storeKey, subscriptionKey } from '../../src/pulsar/adapter/state/records.js';
+import {
+  formatSubscription,
+  memberKey,
+  parseSubscription,
+  storeKey,
+  subscriptionKey,
+} from '../../src/pulsar/adapter/state/records.js';
 import { pulsarSubscriptions } from '../../src/pulsar/adapter/subscriptions/index.js';
 import { storeOf } from '../../src/pulsar/adapter/topic/index.js';
 import {
@@ -43,6 +49,7 @@ async function released<Module>(module: string): Promise<Module> {
 }
 const old = {
   ...(await released<{ StateTopic: typeof StateTopic }>('pulsar/adapter/state/topic')),
+  ...(await released<{ parseSubscription: typeof parseSubscription }>('pulsar/adapter/state/records')),
   ...(await released<{ CLUSTER_ROLES: typeof CLUSTER_ROLES }>('core/subscriptions/cluster-roles')),
   ...(await released<{ parseStored: typeof parseStored }>('pulsar/adapter/classic/stored-properties')),
 };
@@ -99,6 +106,12 @@ describe('release 0.13.0', () => {
     const role = { active: 'east', term: 1, mirror: { newestLedger: 7n, departed: 0 } };
     const stored = propertiesOf('west', { role: { ...role, isIncomplete: true }, marks: {}, properties: undefined });
     expect(old.parseStored('west', JSON.parse(JSON.stringify(stored))).role).toEqual(role);
+  });
+
+  it('reads the failover record of a new mirror without the time of its lack', () => {
+    const record = { atMs: 5, lacking: 10, lackingUpToMs: 5 };
+    const stored = JSON.parse(JSON.stringify(formatSubscription(record)));
+    expect([parseSubscription(stored), old.parseSubscription(stored)]).toEqual([record, { atMs: 5, lacking: 10 }]);
   });
 
   it('shares cursor writes beside a process of today, whose heartbeat has no `readsShared`', async () => {

@@ -108,7 +108,7 @@ export class Survivors<Data> {
 
   /**
    * A cluster that comes back from an outage can have been restored. Each start of a process compares for a removed origin.
-   * What a peer has counts only if it sends to this cluster, which can begin later.
+   * The copies of a peer count only if it sends to this cluster, which can begin later.
    */
   #occasion(origin: string, isRemoved: boolean): string {
     const { senders, incomingOf } = this.context;
