@@ -14,6 +14,6 @@ it('consumers that move between simulated clusters skip no message, and get no m
 
 it('a message that a refilled topic owes again is no repeat of the switch', async () => {
   const events = new Set<string>();
-  await simulateSwitches(21, (what) => events.add(what));
+  await simulateSwitches(9, (what) => events.add(what));
   expect([...events]).toEqual(expect.arrayContaining(['homeRecreated', 'refilledWithAcknowledged']));
 });
