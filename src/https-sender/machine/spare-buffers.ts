@@ -1,4 +1,4 @@
-/** Keeps the buffers of answered requests for the next bodies. With a new buffer for each body, a backlog causes twice as many full garbage collections. */
+/** Keeps the buffers of answered requests for the next bodies. New buffers of that size cause full garbage collections. */
 import { Buffer } from 'node:buffer';
 import { MAX_QUEUES } from './record.js';
 
