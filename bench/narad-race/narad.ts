@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { LOOPBACK, listen } from '../race/loopback.js';
+import { freePort } from '../../scripts/free-ports.js';
+import { LOOPBACK } from '../race/loopback.js';
 import type { Stage } from '../race/stage.js';
 import { until } from '../race/until.js';
 
@@ -70,11 +70,4 @@ export async function startNarad(stage: Stage, name: string, settings: Record<st
     return (await succeeds('/readyz')) && succeeds('/v1/topics');
   });
   return narad;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  const port = await listen(server);
-  await once(server.close(), 'close');
-  return port;
 }

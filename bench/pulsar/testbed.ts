@@ -1,7 +1,7 @@
 /** The clusters of the benchmark, the link between them, and the processes that it starts on them. */
 import { createPulsarClient, PulsarAdmin, type PulsarClient } from 'isthmus/adapters/pulsar';
+import { freePorts } from '../../scripts/free-ports.js';
 import { type Broker, startBrokers } from '../../scripts/real-brokers/brokers.js';
-import { freePorts } from '../../scripts/real-brokers/ports.js';
 import { Network } from './network.js';
 import { type ReplicatorOptions, ReplicatorProcess } from './replicator-process.js';
 import { rest } from './rest.js';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../real-brokers/ports.js';
+import { freePorts } from '../free-ports.js';
 import { NAMESPACE, type RunCluster } from './clusters.js';
 import { Link } from './link.js';
 import { type Routes, routing } from './routing.js';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { freePorts } from '../real-brokers/ports.js';
+import { freePorts } from '../free-ports.js';
 import { classPathOf, KAFKA_RELEASES, type KafkaRelease, kafkaTools } from './tools.js';
 
 export interface Broker {

@@ -5,8 +5,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { freePort } from '../free-ports.js';
 import { findJava, MIN_JAVA } from '../real-brokers/java-home.js';
-import { freePort, ready } from './server.js';
+import { ready } from './server.js';
 
 const VERSION = '2.3.1.Final';
 const NAME = `apicurio-registry-app-${VERSION}`;

@@ -6,10 +6,10 @@ import { randomBytes } from 'node:crypto';
 import { copyFileSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePorts } from '../free-ports.js';
 import { type BrokerOptions, type BrokerPorts, type BrokerSecrets, formatSettings } from './broker-settings.js';
 import { type JavaTools, javaTools, javaTools4, javaTools501, releaseTools } from './java.js';
 import { allStarted, answers, JavaServer, type Launch, type Server, START_MS } from './java-server.js';
-import { freePorts } from './ports.js';
 import { type Certificate, makeCertificate, makeClientCertificate, makeToken, type TokenOptions } from './secrets.js';
 
 export type { BrokerOptions } from './broker-settings.js';

@@ -6,6 +6,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePorts } from '../free-ports.js';
 import type { BrokerOptions, BrokerPorts } from './broker-settings.js';
 import {
   type Broker,
@@ -19,7 +20,6 @@ import {
 import { bookie, broker, initialiseMetadata, proxy, type Site, zooKeeper } from './deployment-servers.js';
 import { type Edit, frameRelay, type Gateway, loadBalancer, sniProxy } from './gateways.js';
 import { allStarted, answers, type JavaServer, type Server } from './java-server.js';
-import { freePorts } from './ports.js';
 
 export interface DeploymentOptions extends BrokerOptions {
   /** Default: `a`, `b` and so on. */

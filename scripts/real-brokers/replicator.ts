@@ -2,7 +2,6 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,6 +10,7 @@ import { promisify } from 'node:util';
 import { build } from 'tsup';
 import type { StatusDocument } from '../../src/pulsar/cli/status/index.js';
 import { type Routes, routing } from '../chaos/routing.js';
+import { freePort } from '../free-ports.js';
 import type { Cluster } from './brokers.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -241,15 +241,4 @@ export function isCaughtUp(status: StatusDocument): boolean {
         ),
     )
   );
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  await once(server, 'close');
-  if (address === null || typeof address === 'string') throw new Error('no free port');
-  return address.port;
 }

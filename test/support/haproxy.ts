@@ -2,11 +2,11 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
+import { freePort } from '../../scripts/free-ports.js';
 
 /** Takes the ports of the two clusters on this machine. */
 export async function startHaproxy(source: number, destination: number) {
@@ -45,12 +45,4 @@ export async function startHaproxy(source: number, destination: number) {
   const switchTo = (to: string, more: NodeJS.ProcessEnv = {}) =>
     promisify(execFile)(program, [to], { env: { ...env, ...more } });
   return { port, program, switchTo, restart };
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
 }

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePort } from '../../support/free-port.js';
+import { freePort } from '../../../scripts/free-ports.js';
 import { blocksOf } from '../manual.js';
 import { bundle } from './tutorial/bundle.js';
 

@@ -8,8 +8,8 @@ import { testBrokerStorage } from 'isthmus/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { openDatabase } from '../../../examples/forwarding/proxy/database.js';
 import { sqliteStorage } from '../../../examples/supervisor/sqlite-broker/storage.js';
+import { freePort } from '../../../scripts/free-ports.js';
 import { modesIn, useUsualUmask } from '../../support/file-modes.js';
-import { freePort } from '../../support/free-port.js';
 import { runKilledBrokers } from '../../support/killed-brokers/run.js';
 
 function newFolder(): string {

@@ -5,8 +5,8 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { freePort } from '../../../scripts/free-ports.js';
 import { httpHandler, httpPeer } from '../../../src/replication/http/index.js';
-import { freePort } from '../../support/free-port.js';
 import { serve } from '../../support/http.js';
 import { startCluster, TOKEN, TOKENS } from './support.js';
 

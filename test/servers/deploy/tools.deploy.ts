@@ -1,10 +1,10 @@
 /** Tests the deployment files with the real tools, such as Prometheus and systemd. Only the test with Docker may be skipped. */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, type TestContext } from 'vitest';
+import { freePort } from '../../../scripts/free-ports.js';
 import { startStatusServer, statusDocument } from '../../../src/pulsar/cli/status/index.js';
 import { onStage, wait } from '../../pulsar/classic/sync/standby-stage.js';
 import { INCIDENTS, play } from '../../pulsar/cli/health-incidents.js';
@@ -134,15 +134,6 @@ async function scraped() {
     return JSON.stringify(await ask('query', { query }).catch(() => '')).includes('isthmus');
   });
   return ask;
-}
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
-    });
-  });
 }
 
 function ended(child: ChildProcess): Promise<void> {

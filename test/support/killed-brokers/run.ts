@@ -7,8 +7,8 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrokerTopic, Consumer } from 'isthmus/adapters/storage';
 import { expect, vi } from 'vitest';
+import { freePort } from '../../../scripts/free-ports.js';
 import { bundle } from '../bundle.js';
-import { freePort } from '../free-port.js';
 import { BATCH, brokerOf, KEYS, type ProcessSettings, TOPIC } from './common.js';
 
 export interface KillRun {

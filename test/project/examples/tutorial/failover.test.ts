@@ -12,7 +12,7 @@ import { connect, serverFor } from '../../../../examples/replication/5-tutorial/
 import { redisStore } from '../../../../examples/replication/5-tutorial/redis-store.js';
 import { until } from '../../../../examples/replication/5-tutorial/steps/helpers.js';
 import type { Store } from '../../../../examples/replication/5-tutorial/store.js';
-import { freePort } from '../../../support/free-port.js';
+import { freePort } from '../../../../scripts/free-ports.js';
 import * as oneTopic from '../../../testing/brokers/one-topic/broker.js';
 import type { Host } from '../../../testing/brokers/one-topic/host.js';
 import * as oneTopicHttp from '../../../testing/brokers/one-topic/http.js';

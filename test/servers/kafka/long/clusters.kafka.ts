@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../../../scripts/free-ports.js';
 import { type Extras, end, startKafka } from '../../../../scripts/kafka/cluster.js';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT } from '../../../../scripts/kafka/stage.js';
 import { compile, KAFKA_RELEASES, kafkaTools } from '../../../../scripts/kafka/tools.js';
-import { freePorts } from '../../../../scripts/real-brokers/ports.js';
 import { CopyStage, reportsOf } from '../copy-stage.js';
 
 async function start(extras: Extras): Promise<Servers> {

@@ -1,10 +1,10 @@
 /** New topic ids at a destination that has records: which are copied, and which stop as possible mirrors. */
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../../../scripts/free-ports.js';
 import { end, type Kafka, startKafka } from '../../../../scripts/kafka/cluster.js';
 import type { Running } from '../../../../scripts/kafka/processes.js';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT } from '../../../../scripts/kafka/stage.js';
-import { freePorts } from '../../../../scripts/real-brokers/ports.js';
 import type { CopierOptions } from '../copier.js';
 import { CopyStage, copierOf, reportsOf } from '../copy-stage.js';
 

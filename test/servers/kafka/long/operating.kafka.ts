@@ -3,11 +3,11 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../../../scripts/free-ports.js';
 import { installMonitoredExample } from '../../../../scripts/kafka/monitored.js';
 import { poolOf, type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT } from '../../../../scripts/kafka/stage.js';
 import { bundle, pathOf } from '../../../../scripts/kafka/tools.js';
-import { freePorts } from '../../../../scripts/real-brokers/ports.js';
 import type { CopierOptions } from '../copier.js';
 import { CopyStage, reportsOf } from '../copy-stage.js';
 

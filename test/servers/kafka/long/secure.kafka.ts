@@ -8,10 +8,10 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KafkaClientOptions } from 'isthmus/adapters/kafka';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { freePorts } from '../../../../scripts/free-ports.js';
 import { type Servers, startServers } from '../../../../scripts/kafka/servers.js';
 import { EXACT } from '../../../../scripts/kafka/stage.js';
 import { bundle, kafkaTools } from '../../../../scripts/kafka/tools.js';
-import { freePorts } from '../../../../scripts/real-brokers/ports.js';
 import { CopyStage, reportsOf, statusOf } from '../copy-stage.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'isthmus-keys-'));

@@ -1,8 +1,8 @@
 /** An HTTP proxy before the schema registry, which can fail in the ways of an outage. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
+import { freePort } from '../../../../scripts/free-ports.js';
 
 export type Fault = 'refused' | 'reset' | 'hang' | { readonly status: number; readonly body: unknown };
 
@@ -31,8 +31,8 @@ export async function startRegistryProxy(registryUrl: string): Promise<RegistryP
     const real = await fetch(registryUrl + path);
     response.writeHead(real.status, { 'content-type': 'application/json' }).end(await real.text());
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
+  const port = await freePort();
+  await once(server.listen(port, '127.0.0.1'), 'listening');
   const close = () => server.close().closeAllConnections();
   onTestFinished(close);
   return {

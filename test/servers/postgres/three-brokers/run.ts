@@ -4,8 +4,9 @@
  */
 import type { ClusterStatus } from 'isthmus/replication';
 import { expect, onTestFinished } from 'vitest';
+import { freePort } from '../../../../scripts/free-ports.js';
 import { startRelay } from '../../../../scripts/postgres/faults.js';
-import { freePort, query, startPostgres } from '../../../../scripts/postgres/server.js';
+import { query, startPostgres } from '../../../../scripts/postgres/server.js';
 import { CLUSTER_LIVES, CLUSTER_TABLES, CLUSTER_TABLES_WITHOUT_LIFE } from '../manual-sql.js';
 import type { Report } from './broker.js';
 import { judge, NO_FAULTS, rowsOf } from './judge.js';

@@ -1,7 +1,8 @@
 /** Three clusters. Each has a server of PostgreSQL, two nodes behind a balancer, and a process with its producers. */
 import { onTestFinished } from 'vitest';
+import { freePort } from '../../../../scripts/free-ports.js';
 import { startRelay } from '../../../../scripts/postgres/faults.js';
-import { freePort, type PostgresServer, startPostgres } from '../../../../scripts/postgres/server.js';
+import { type PostgresServer, startPostgres } from '../../../../scripts/postgres/server.js';
 import { bundle } from '../../../support/bundle.js';
 import { type Balancer, startBalancer } from './balancer.js';
 import type { NodeCommands } from './node.js';

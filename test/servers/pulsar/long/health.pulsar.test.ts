@@ -1,9 +1,9 @@
 /** Tests on real clusters that the status, the metrics, the alerts and the log are not green while replication is held up. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { freePort } from '../../../../scripts/free-ports.js';
 import type { ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
 import type { ProblemCode } from '../../../../src/supervisor/core/health/index.js';
-import { freePort } from '../../../support/free-port.js';
 import { expectAlerts } from '../../../support/promtool.js';
 import { FORTH, waitFor, write } from '../scenario.js';
 import { expectOk, Stage } from '../stage.js';

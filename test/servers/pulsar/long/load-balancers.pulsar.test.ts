@@ -1,7 +1,7 @@
 /** Replication through load balancers that fail, judged by Pulsar's own consumers. */
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../../../scripts/free-ports.js';
 import { loadBalancer } from '../../../../scripts/real-brokers/gateways.js';
-import { freePorts } from '../../../../scripts/real-brokers/ports.js';
 import { expectEqual, FORTH, settle, untilCopied, waitFor } from '../scenario.js';
 import { expectOk, Stage } from '../stage.js';
 import { activeOn, whileWriting } from '../while-writing.js';

@@ -2,9 +2,9 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { freePort } from '../../../../scripts/free-ports.js';
 import { installedIn, type ReplicatorProcess } from '../../../../scripts/real-brokers/replicator.js';
 import { rest } from '../../../../scripts/real-brokers/rest.js';
-import { freePort } from '../../../support/free-port.js';
 import { backlogsOf, FORTH, read, waitFor } from '../scenario.js';
 import { CHECK, expectOk, type Side, Stage } from '../stage.js';
 
