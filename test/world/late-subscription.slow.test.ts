@@ -50,3 +50,14 @@ afterDeletion('after a failover to a mirror that lacks messages, the old cluster
   expect([west.backlog(), east.backlog()]).toEqual([0, 10]);
   expect(stage.problems()).toMatchObject([{ code: 'syncingStopped', cause: expect.stringContaining(KEPT) }]);
 });
+
+afterDeletion('the remedy for a forgotten failover asks about a backlog that it keeps, and keeps it', async (stage) => {
+  const { east, west, declareStandby } = stage;
+  await stage.restart(ACTIVE);
+  await west.consume(1, async () => {
+    await expect(declareStandby(east, false)).rejects.toThrow('east would keep its backlog');
+    await declareStandby(east, true);
+    await wait(120);
+  });
+  expect(east.backlog()).toBe(10);
+});

@@ -237,6 +237,8 @@ describe('a classic topic', () => {
       west.connect();
       west.consume();
       await wait(60);
+      const asked = (await say(stage, '--from east --to west --dry-run')).said.join();
+      expect(asked).toContain('east would keep its backlog');
       const { code, said } = await say(stage, '--from east --to west --yes');
       await wait(120);
       expect([code, said.join(), oldOn(east)]).toEqual([0, expect.stringContaining('east keeps its backlog'), 10]);

@@ -1,11 +1,12 @@
 /** Creates the subscription of a standby on a scalable topic. Pulsar starts it at the first message that the topic has retained. */
 import { IsthmusError } from '../../../modules/errors.js';
 import { systemClock, timeOfDay } from '../../../platform/index.js';
+import { GIVE_WAY_AT } from '../../../supervisor/core/comparison/index.js';
 import { type NamespaceLimits, partitionIn } from '../admin/index.js';
 import { required } from '../topic/index.js';
 import { lockSubscription } from './locked.js';
 import { type PulsarSubscriptionOptions, statisticsOf } from './observe.js';
-import { mayBlock, NEAR_QUOTA, shareOf } from './quota-share.js';
+import { mayBlock, shareOf } from './quota-share.js';
 import { segmentTopicsOf } from './segments.js';
 
 type Quota = NamespaceLimits['backlogQuota'];
@@ -48,7 +49,7 @@ async function mayFillQuota({ admin, cluster, topic }: PulsarSubscriptionOptions
     const read = await admin.readTopic(topic, `/segments/${segmentId}/stats`, partitionIn);
     const storageSize = required(read, `${cluster}, segment ${segmentId}`).storageSize ?? 0;
     const ageSeconds = storageSize > 0 ? (timeOfDay(systemClock) - createdAtMs) / 1_000 : 0;
-    if (shareOf([{ bytes: storageSize, ageSeconds }], quota) >= NEAR_QUOTA) return true;
+    if (shareOf([{ bytes: storageSize, ageSeconds }], quota) >= GIVE_WAY_AT) return true;
   }
   return false;
 }

@@ -1,9 +1,6 @@
 /** Decides how close a backlog of a scalable topic is to a quota. It is pure. */
 import { type BacklogQuota, EVICTION, type NamespaceLimits } from '../admin/index.js';
 
-/** The share of a quota from which a backlog counts as near it. */
-export const NEAR_QUOTA = 0.8;
-
 /** The backlog of one segment. */
 export interface SegmentBacklog {
   readonly bytes: unknown;

@@ -4,6 +4,7 @@
  */
 
 import { allEnded, orUndefined } from '../../../platform/index.js';
+import { GIVE_WAY_AT } from '../../../supervisor/core/comparison/index.js';
 import { namespaceOf } from '../../../supervisor/core/selection/index.js';
 import type { SubscriptionRoles } from '../../../supervisor/ports/private/index.js';
 import { plainName } from '../admin/index.js';
@@ -13,7 +14,7 @@ import type { StateTopic } from '../state/index.js';
 import { recentLimits, required } from '../topic/index.js';
 import { coverSealed, createSubscription } from './creation.js';
 import { type PulsarSubscriptionOptions, segmentStatistics, statisticsOf } from './observe.js';
-import { mayBlock, NEAR_QUOTA, onlyEvicts, type SegmentBacklog, shareOf } from './quota-share.js';
+import { mayBlock, onlyEvicts, type SegmentBacklog, shareOf } from './quota-share.js';
 import { segmentTopicsOf } from './segments.js';
 
 /** The types with which stream and queue consumers connect to a segment. `touch` has the remaining one. */
@@ -79,7 +80,7 @@ export function scalableRoles(
       const { backlogs, unavailable } = await statisticsOf({ ...options, subscription });
       const withBacklog = [...backlogs].flatMap(([segmentId, entries]) => (entries > 0 ? segmentId : []));
       const found = await segments(subscription, withBacklog);
-      if (shareOf(backlogsIn(found), quota) < NEAR_QUOTA) {
+      if (shareOf(backlogsIn(found), quota) < GIVE_WAY_AT) {
         if (unavailable.length > 0) throw new Error(`${options.cluster} does not report segment ${unavailable[0]}`);
         return undefined;
       }

@@ -34,8 +34,11 @@ export interface CommandOptions {
   readonly isByPattern?: boolean;
   /** If true, nothing is changed, and consumers may run. */
   readonly isDryRun: boolean;
-  /** Asks whether this many messages may be acknowledged without evidence that consumers have processed them. */
-  readonly confirm: (messages: number) => Promise<boolean>;
+  /**
+   * Asks whether this many messages may be acknowledged without evidence that consumers have processed them. `isKept` says that the
+   * roles change, but the old cluster keeps its backlog.
+   */
+  readonly confirm: (messages: number, isKept?: boolean) => Promise<boolean>;
   readonly onWaiting: (reason: string) => void;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -47,8 +50,8 @@ const PARTITIONS_AT_ONCE = 16;
 export function attempts<T>(options: CommandOptions, run: (attempt: Attempt) => Promise<T>): Promise<T> {
   const onWaiting = eachOnce(options.onWaiting);
   let confirmed = -1;
-  const confirm = async (messages: number) => {
-    if (messages > confirmed && (await options.confirm(messages))) confirmed = messages;
+  const confirm = async (messages: number, isKept?: boolean) => {
+    if (messages > confirmed && (await options.confirm(messages, isKept))) confirmed = messages;
     return messages <= confirmed;
   };
   return withAttempts(() => run(new Attempt({ ...options, onWaiting, confirm })), options, onWaiting);

@@ -128,8 +128,9 @@ export function declareStandby(options: CommandOptions): Promise<number | 'kept'
     const partitions = [from, to].flatMap((view) => [...view.of(name).statistics.values()]);
     const isStoredOnAll = isStored && partitions.every(({ role }) => role?.active === to.cluster);
     const isDone = isStoredOnAll && from.of(name).mirrorUse === 'unused' && !from.of(name).role?.isGuess;
-    if (isDone || !(await attempt.options.confirm(unsynced))) return undefined;
-    if (to.of(name).isIncomplete) {
+    const isKept = to.of(name).isIncomplete;
+    if (isDone || !(await attempt.options.confirm(isKept ? 0 : unsynced, isKept))) return undefined;
+    if (isKept) {
       await replaceLostCluster(attempt.options);
       return 'kept';
     }

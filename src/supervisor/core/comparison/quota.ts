@@ -17,8 +17,9 @@ export interface AuditBacklog extends BacklogSize {
 
 /** The pause between two looks at a topic, in milliseconds. Brokers check their quotas once a minute by default. */
 export const QUOTA_LOOK_MS = { withBacklog: 5_000, withQuota: 15_000, otherwise: 60_000 };
-/** The fractions of a quota at which the audit compares at once, and at which it gives up its backlog. */
+/** The fraction of a quota at which the audit compares at once. */
 const HURRY_AT = 0.25;
+/** From this fraction on, a backlog counts as near its quota, and isthmus gives up a backlog of its own. */
 export const GIVE_WAY_AT = 0.8;
 
 export function hasQuota({ bytes, ageMs }: BacklogSize): boolean {

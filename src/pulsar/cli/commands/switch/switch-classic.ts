@@ -23,7 +23,7 @@ import { type Job, NotApplicable, type Report } from '../../jobs.js';
 import { plural } from '../../status/index.js';
 import { namesPattern } from '../../targets.js';
 import { areApplication } from './early-consumers.js';
-import { describeSwitch, keptBacklogText } from './switch.js';
+import { describeSwitch, keptBacklogQuestion, keptBacklogText } from './switch.js';
 import { forecastFailover, isUnconfirmed, judgeDryRun, type SwitchFacts } from './switch-classic-verdicts.js';
 
 /** The subscription that is switched, and the names of both clusters. */
@@ -97,8 +97,10 @@ async function offerStandby(given: ReturnType<typeof commandOptions>, names: Nam
   const { topic, subscription, from, to } = names;
   const { isDryRun, log } = report;
   let question: string | undefined;
-  const confirm = async (messages: number) => {
-    question = `${from} would become the standby of ${to}, and ${doubtText(messages, { ...names, from: to, to: from })}`;
+  const confirm = async (messages: number, isKept?: boolean) => {
+    question = isKept
+      ? keptBacklogQuestion(names)
+      : `${from} would become the standby of ${to}, and ${doubtText(messages, { ...names, from: to, to: from })}`;
     return !isDryRun && report.confirm(`${question}. Continue?`);
   };
   const messages = await declareStandby({ ...given, confirm });

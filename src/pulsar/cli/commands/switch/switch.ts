@@ -116,7 +116,13 @@ export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 
   const to = portOf(options.to, options);
   if (await isMirrorOfDestination(options)) return false;
   const entries = [...(await from.observe(subscription)).values()].reduce((sum, { backlog }) => sum + backlog, 0);
-  const question = `${from.cluster} would become the standby of ${to.cluster}, and up to ${entries} entries of ${subscription} of ${topic} would be acknowledged on ${from.cluster} without evidence that a consumer has processed them`;
+  const names = { topic, subscription, from: from.cluster, to: to.cluster };
+  const mayLack = async () =>
+    (await to.failoversFrom(from.cluster).load()).get(subscription)?.lackingUpToMs !== undefined;
+  const isKept = await mayLack();
+  const question = isKept
+    ? keptBacklogQuestion(names)
+    : `${from.cluster} would become the standby of ${to.cluster}, and up to ${entries} entries of ${subscription} of ${topic} would be acknowledged on ${from.cluster} without evidence that a consumer has processed them`;
   if (isDryRun) {
     log(`with --yes, ${question}`);
     return false;
@@ -126,9 +132,9 @@ export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 
   // The question can have taken any time.
   if ((await from.consumers(subscription)) > 0)
     throw new Error(`applications consume ${subscription} on ${from.cluster}. Stop them first`);
-  if ((await to.failoversFrom(from.cluster).load()).get(subscription)?.lackingUpToMs !== undefined) {
+  if (isKept || (await mayLack())) {
     await declareLost({ subscription, lost: from.cluster, to });
-    log(keptBacklogText({ topic, subscription, from: from.cluster, to: to.cluster }));
+    log(keptBacklogText(names));
     return true;
   }
   await declareMirror({ subscription, active: to, mirror: from });
@@ -136,8 +142,13 @@ export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 
   return true;
 }
 
-export function keptBacklogText(names: Record<'topic' | 'subscription' | 'from' | 'to', string>): string {
-  const { topic, subscription, from, to } = names;
+type Names = Record<'topic' | 'subscription' | 'from' | 'to', string>;
+
+export function keptBacklogQuestion({ topic, subscription, from, to }: Names): string {
+  return `${to} would become the active cluster of ${subscription} of ${topic}. ${from} would keep its backlog, because ${to} may lack a part of it`;
+}
+
+export function keptBacklogText({ topic, subscription, from, to }: Names): string {
   const kept = `${from} keeps its backlog, because ${to} may lack a part of it. Process it there, and then run resync`;
   return `${to} is now the active cluster of ${subscription} of ${topic}. ${kept}`;
 }
