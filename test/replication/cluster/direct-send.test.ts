@@ -161,6 +161,19 @@ describe('a write to a quiet topic', () => {
   });
 });
 
+it('writes are sent once if their requests take 1.9 s', async () => {
+  const { east, west, time, pass } = await quietTopic();
+  const bytesBefore = east.to('west').batchBytes;
+  east.to('west').before = ({ batches }) => batches.length > 0 && time.wait(1_900);
+  for (const batch of ['a', 'b', 'c']) {
+    east.produce('t', batch);
+    await pass(100);
+  }
+  await pass(10 * SECOND);
+  expect(west.store.data('t')).toEqual(['first', 'a', 'b', 'c']);
+  expect(east.to('west').batchBytes - bytesBefore).toBe(3);
+});
+
 it.each([true, false])('steady writes without wake become deletable, with namesChanges: %s', async (namesChanges) => {
   const { east, time, pass } = await quietTopic({ namesChanges });
   east.to('west').delayMs = namesChanges ? 75 : 5;

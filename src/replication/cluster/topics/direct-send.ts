@@ -23,8 +23,7 @@ import {
   withView,
 } from '../../send-queue/internal.js';
 import { assert } from '../assert.js';
-import { SECOND_MS } from '../intervals.js';
-import type { LinkDestination } from '../link/index.js';
+import { LEAST_PATIENCE_MS, type LinkDestination } from '../link/index.js';
 import { readFacts } from '../records.js';
 import type { TopicFacts, TopicReads } from '../store.js';
 import type { Urgency } from '../store-access.js';
@@ -117,13 +116,16 @@ export class DirectSend<Data, Message extends MessageHashes> implements MemoryUs
     if (!this.#isOver) pair.handOver();
   }
 
-  /** Call it once a second. A loop overtakes a read that hangs, and goes on reading while a request is slow. */
+  /**
+   * Call it once a second. A loop overtakes a read that hangs, and also a slow request, which can wait for another topic. It may repeat
+   * the batches of that request, so it comes no earlier than a retry of the link.
+   */
   inspect(): void {
     const { lag, sender } = this.pair;
     const { clock, access } = sender.context;
     const waitedMs = clock.nowMs - this.#step.sinceMs;
     const isHanging = this.#step.type === 'reading' && waitedMs >= READ_PATIENCE_MS + access.delayMs;
-    const isOvertaken = this.#step.type === 'sending' && waitedMs >= SECOND_MS && lag?.hasOpenSpan === true;
+    const isOvertaken = this.#step.type === 'sending' && waitedMs >= LEAST_PATIENCE_MS && lag?.hasOpenSpan === true;
     if (isHanging || isOvertaken) this.pair.handOver();
   }
 

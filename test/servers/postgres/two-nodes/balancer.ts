@@ -12,6 +12,8 @@ export interface Crossing {
   readonly sender: string | undefined;
   /** The port of the node that has responded. */
   receiver: number | undefined;
+  /** The time until the response. */
+  waitedMs: number | undefined;
 }
 
 export interface Balancer {
@@ -44,10 +46,16 @@ export async function startBalancer(ports: readonly number[]): Promise<Balancer>
     try {
       const body = await buffer(input);
       const sender = input.headers.authorization;
-      const passing = messagesIn(body).map((id): Crossing => ({ data: textOf(id), sender, receiver: undefined }));
+      const passing = messagesIn(body).map(
+        (id): Crossing => ({ data: textOf(id), sender, receiver: undefined, waitedMs: undefined }),
+      );
       for (const crossing of passing) crossings.push(crossing);
+      const startMs = performance.now();
       const response = await forwardToAny(input, body);
-      for (const crossing of passing) crossing.receiver = response.socket.remotePort;
+      for (const crossing of passing) {
+        crossing.receiver = response.socket.remotePort;
+        crossing.waitedMs = performance.now() - startMs;
+      }
       const content = await buffer(response);
       output.writeHead(response.statusCode ?? 502, response.headers).end(content);
     } catch {

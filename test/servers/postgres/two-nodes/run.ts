@@ -1,5 +1,6 @@
 /** Three clusters of two nodes replicate to each other while all take writes. They go through a kill, a deploy and a failover. */
 import { expect } from 'vitest';
+import { LEAST_PATIENCE_MS } from '../../../../src/replication/cluster/link/index.js';
 import { judge, NO_FAULTS } from '../three-brokers/judge.js';
 import { type Cluster, NAMES, startClusters } from './clusters.js';
 import type { Report } from './node.js';
@@ -13,6 +14,7 @@ export interface Size {
 }
 
 const PATIENCE = { timeout: 180_000, interval: 500 };
+const CALM_TRIES = 4;
 
 export async function runTwoNodes(size: Size): Promise<void> {
   const run = new Run(await startClusters(), size);
@@ -131,12 +133,20 @@ class Run {
     await expect.poll(shares, { ...PATIENCE, message: `the shares of ${name}` }).toEqual(expected);
   }
 
-  /** In a calm phase, each write crosses each link once, and each node both sends and receives. */
-  async expectEachBatchOnceAtRest(): Promise<void> {
+  /**
+   * In a calm phase, each write crosses each link once, and each node both sends and receives. A sender must repeat a request that seems
+   * to hang. So a phase in which a busy machine has held one up for that long is not calm, and is tried again. The last try always counts.
+   */
+  async expectEachBatchOnceAtRest(tries = CALM_TRIES): Promise<void> {
     await this.#untilAtRest();
     const [writesBefore, crossingsBefore] = [this.produced.length, this.clusters.map(crossingsOf)];
     await this.whileWriting();
     await this.#untilAtRest();
+
+    const all = this.clusters.flatMap(({ balancer }, i) => balancer.crossings.slice(crossingsBefore[i]));
+    const longestMs = Math.max(...all.map(({ waitedMs = 0 }) => waitedMs));
+    console.log(`the slowest response took ${Math.round(longestMs)} ms`);
+    if (longestMs >= LEAST_PATIENCE_MS && tries > 1) return this.expectEachBatchOnceAtRest(tries - 1);
 
     const writes = this.produced.slice(writesBefore);
     expect(writes.filter(({ isAcknowledged }) => !isAcknowledged)).toEqual([]);
