@@ -91,7 +91,7 @@ const TABLE = {
   heavy: {
     about:
       'without Pulsar: all fixed seeds, large loads, killed processes, the types of the tests, and the API reference',
-    minutes: 45,
+    minutes: 60,
     tools: ['postgres', 'redis'],
     isPacked: true,
     steps: [

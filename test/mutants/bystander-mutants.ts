@@ -7,7 +7,7 @@ export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [
     file: 'pulsar/adapter/remote/producer.ts',
     from: 'replicatedFrom: this.place.sourceCluster,',
     to: '',
-    test: 'pulsar/adapter/move/replicated-destination.slow.test.ts',
+    test: 'pulsar/adapter/move/replicated-destination.heavy.test.ts',
     title: 'passes the barrier',
   },
   {
@@ -15,7 +15,7 @@ export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [
     file: 'pulsar/adapter/move/open.ts',
     from: 'isNew || plan.begun?.usesMovedPosition',
     to: 'undefined',
-    test: 'pulsar/adapter/move/replicated-destination.slow.test.ts',
+    test: 'pulsar/adapter/move/replicated-destination.heavy.test.ts',
     title: 'no moved copy has',
   },
   {
@@ -23,7 +23,7 @@ export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [
     file: 'pulsar/adapter/move/inspect.ts',
     from: 'await isShadowed(to, destination)',
     to: 'false',
-    test: 'pulsar/adapter/move/replicated-destination.slow.test.ts',
+    test: 'pulsar/adapter/move/replicated-destination.heavy.test.ts',
     title: 'with shadows',
   },
   {
@@ -31,7 +31,7 @@ export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [
     file: 'pulsar/classic/recovery-point/subscription.ts',
     from: 'isLagging && this.heads.update(id, pair.source)',
     to: 'false',
-    test: 'pulsar/adapter/move/replicated-destination.slow.test.ts',
+    test: 'pulsar/adapter/move/replicated-destination.heavy.test.ts',
     title: 'does not hide',
   },
   {
@@ -39,7 +39,7 @@ export const BYSTANDER_MUTANTS: readonly TestedMutant[] = [
     file: 'supervisor/runtime/subscriptions/failover/moved-backlog.ts',
     from: 'if (entries) counts.set(id, entries);',
     to: 'if (entries) continue;',
-    test: 'pulsar/adapter/move/replicated-destination.slow.test.ts',
+    test: 'pulsar/adapter/move/replicated-destination.heavy.test.ts',
     title: 'the status of a scalable',
   },
   {

@@ -3,7 +3,7 @@ import type { TestedMutant } from './mutants.js';
 
 const test = 'world/standby/standby.heavy.test.ts';
 const written = 'world/standby/written.slow.test.ts';
-const auditAct = 'world/standby/audit-act/stories.slow.test.ts';
+const auditAct = 'world/standby/audit-act/stories.heavy.test.ts';
 
 export const STANDBY_MUTANTS: readonly TestedMutant[] = [
   {

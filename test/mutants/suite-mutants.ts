@@ -7,7 +7,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/topic-tests.ts',
     from: 'trial.expectInAnyOrder(',
     to: 'trial.expect(',
-    test: 'testing/broken-forwarding.slow.test.ts',
+    test: 'testing/broken-forwarding.heavy.test.ts',
     title: 'the later of two overlapping',
   },
   {
@@ -55,7 +55,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/repeated-write-tests.ts',
     from: 'offerOfOneKey(count)',
     to: 'offerOfOneKey(96)',
-    test: 'testing/broken-forwarding.slow.test.ts',
+    test: 'testing/broken-forwarding.heavy.test.ts',
     title: 'of spans that commits every 500',
   },
   {
@@ -63,7 +63,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/repeated-write-tests.ts',
     from: "'interceptCommit'",
     to: "'intercept'",
-    test: 'testing/broken-forwarding.slow.test.ts',
+    test: 'testing/broken-forwarding.heavy.test.ts',
     title: 'of spans that repeats its writes',
   },
   {
@@ -71,7 +71,7 @@ export const SUITE_MUTANTS: readonly TestedMutant[] = [
     file: 'testing/forwarding/repeated-write-tests.ts',
     from: 'await finishSplit(segmentId);',
     to: '',
-    test: 'testing/broken-forwarding.slow.test.ts',
+    test: 'testing/broken-forwarding.heavy.test.ts',
     title: 'of spans that inherits again when',
   },
   {

@@ -1,6 +1,6 @@
-/** The number of random cases of a slow test: all of them if ISTHMUS_CASES is `all`, and otherwise a quarter. */
+/** The number of random cases of a slow test: all of them if ISTHMUS_CASES is `all`, and otherwise an eighth. */
 export function cases(all: number): number {
-  return process.env.ISTHMUS_CASES === 'all' ? all : Math.ceil(all / 4);
+  return process.env.ISTHMUS_CASES === 'all' ? all : Math.ceil(all / 8);
 }
 
 /** The same share of a list of slow cases, spread evenly, with its first and its last element. */

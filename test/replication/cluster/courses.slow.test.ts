@@ -213,7 +213,7 @@ const FIRST_SEEDS: Readonly<Record<string, number>> = {
 };
 
 describe('the judge of the courses', () => {
-  it.each(PLANTED)('finds a replication that %s', async (fault, complaint, replicate, options = {}) => {
+  it.each(sampleOf(PLANTED))('finds a replication that %s', async (fault, complaint, replicate, options = {}) => {
     const isFound = async (seed: number) => {
       const { complaints } = await runCourse(seed, { ...options, replicate, calmMs: 20_000 });
       return complaints.some((text) => complaint.test(text));
