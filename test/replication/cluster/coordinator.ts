@@ -42,6 +42,7 @@ export class Coordinator {
     return {
       ...(changes && { changes }),
       ...(listGenerations && { listGenerations }),
+      keepsTags: store.keepsTags,
       listTopics: () => store.listTopics(),
       topic: (name) => store.topic(name),
       transaction: (name, work) => store.transaction(name, work),

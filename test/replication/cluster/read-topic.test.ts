@@ -394,6 +394,22 @@ describe('tokenAt', () => {
   });
 });
 
+it('a reader refuses the name of another cluster, on the first read and after a move', async () => {
+  const stage = await started();
+  const { east, west } = stage;
+  write(east, 0, 8);
+  await stage.pass(2_000);
+  const { token } = await readOn(east);
+
+  const typo = 'the store belongs to the cluster "east", and options.cluster is "East"';
+  await expect(readOn(east, { cluster: 'East' })).rejects.toThrow(typo);
+  await expect(tokenAt(east.store, TOPIC, { cluster: 'East', format: FORMAT, positions: new Map() })).rejects.toThrow(
+    typo,
+  );
+  await expect(readOn(west, { cluster: 'east', token })).rejects.toThrow('belongs to the cluster "west"');
+  expect((await readOn(west, { token })).batches).toEqual([]);
+});
+
 describe('a token', () => {
   it('is refused if it is damaged, or of another topic or generation', async () => {
     const { east } = newRegions();

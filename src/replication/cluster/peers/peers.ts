@@ -1,6 +1,6 @@
 /** The peers of a cluster, and the operations on them. Each operation is stored first, and the senders then follow the stored state. */
 import { checkObject, refuseArgument } from '../../../modules/errors.js';
-import { REFRESH_MS } from '../intervals.js';
+import { REFRESH_MS, SECOND_MS } from '../intervals.js';
 import type { Peer, TopicRule } from '../options.js';
 import type { BlockedBatch } from '../peer-status.js';
 import { checkPeer } from '../settings.js';
@@ -17,6 +17,7 @@ import {
   withMember,
   withoutPeer,
   withPause,
+  withReturn,
   withRules,
   withSender,
 } from './state.js';
@@ -49,6 +50,7 @@ export class Peers<Data> {
   readonly #lastLossAtMs = new Map<string, number>();
   /** The senders that are not stored yet. The value is `isBack` of their request. */
   readonly #newSenders = new Map<string, boolean>();
+  #isReturnDue = false;
 
   /** `onChange` is called when the results of `names` or `mayDelete` may have changed. */
   constructor(
@@ -168,6 +170,18 @@ export class Peers<Data> {
     const { clock } = this.context;
     this.#lastLossAtMs.set(name, clock.nowMs);
     clock.start(() => this.#count(name, 'losses'));
+  }
+
+  /** Many requests can bring messages back, so those of a second share one write. */
+  countReturn(): void {
+    if (this.#isReturnDue) return;
+    this.#isReturnDue = true;
+    const { clock } = this.context;
+    clock.start(async () => {
+      await clock.sleep(SECOND_MS);
+      this.#isReturnDue = false;
+      await this.#record.update(withReturn);
+    });
   }
 
   status(): PeersStatus {

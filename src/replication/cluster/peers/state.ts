@@ -51,6 +51,8 @@ export interface ClusterState {
   readonly otherSenders: readonly OtherSender[];
   /** The names that have been given with `topics`. A name stays after its removal, because its cluster can still send requests. */
   readonly peersWithRule: readonly string[];
+  /** Rises when one of several nodes has got messages of this cluster back from a peer. */
+  readonly returns: number | undefined;
   /** The senders that a process with `createReceiver` has added since the last write of the replication. */
   readonly notes: readonly string[];
 }
@@ -64,6 +66,7 @@ export function emptyState(cluster: string): ClusterState {
     formerPeers: [],
     otherSenders: [],
     peersWithRule: [],
+    returns: undefined,
     notes: [],
   };
 }
@@ -145,6 +148,10 @@ function isOtherSender(state: ClusterState, name: string): boolean {
 export function withRules(state: ClusterState, names: readonly string[]): ClusterState {
   const added = names.filter((name) => !state.peersWithRule.includes(name));
   return added.length === 0 ? state : { ...state, peersWithRule: [...state.peersWithRule, ...added] };
+}
+
+export function withReturn(state: ClusterState): ClusterState {
+  return { ...state, returns: (state.returns ?? 0) + 1 };
 }
 
 /** Changes nothing if the peer has been removed. */
@@ -241,6 +248,7 @@ export function parseState(text: unknown, cluster: string): ClusterState | undef
     formerPeers: namesOf('formerPeers', json.formerPeers),
     otherSenders: listOf('otherSenders', json.otherSenders ?? []).map(parseSender),
     peersWithRule: namesOf('peersWithRule', json.peersWithRule ?? []),
+    returns: json.returns === undefined ? undefined : checkInteger('returns', json.returns),
     notes: namesOf('notes', json.notes ?? []),
   }));
 }

@@ -70,7 +70,8 @@ export const END: SourcePosition = { ledgerId: LAST_ID, entryId: LAST_ID };
  * Returns the next batches of a topic for one consumer, and a token for the next call. The token is valid on each cluster, whatever its layout
  * and its lag. The call keeps no state and writes nothing, so it runs in any process. A missing topic has no batches.
  *
- * Rejects with `invalidArgument` for a store without `keepsTags`, and for a token that is damaged, or of another topic or generation.
+ * Rejects with `invalidArgument` for a store without `keepsTags`, and for a token that is damaged, or of another topic or generation. Rejects
+ * with `invalidState` if the store belongs to another cluster than `options.cluster`.
  *
  * @example
  * ```ts

@@ -2,6 +2,7 @@
 import { checkObject, refuseArgument } from '../../../modules/errors.js';
 import { checkHostObject } from '../../send-queue/internal.js';
 import type { ClusterFormat } from '../options.js';
+import { checkOwner } from '../peers/index.js';
 import { checkClusterName } from '../settings.js';
 import type { ClusterStore } from '../store.js';
 import type { Source } from './start.js';
@@ -19,12 +20,14 @@ export function sourceOf<Data>(
   name: string,
   options: ReaderOptions<Data, unknown>,
 ): Source<Data> {
-  checkHostObject('store', store, ['topic']);
+  checkHostObject('store', store, ['topic', 'loadState']);
   if (store.keepsTags !== true)
     refuseArgument('store.keepsTags', store.keepsTags, 'true, because a token needs the tag of each copy');
   if (typeof name !== 'string') refuseArgument('the topic', name, 'its name');
   checkObject('options', options);
   checkClusterName('options.cluster', options.cluster, 'this cluster');
   checkHostObject('options.format', options.format, ['sizeOf']);
-  return { name, cluster: options.cluster, reads: store.topic(name) };
+  const { cluster } = options;
+  const checkCluster = async () => checkOwner(await store.loadState(), cluster);
+  return { name, cluster, reads: store.topic(name), checkCluster };
 }

@@ -12,6 +12,8 @@ export interface Source<Data> {
   readonly name: string;
   readonly cluster: string;
   readonly reads: TopicReads<Data>;
+  /** Rejects if the store belongs to a cluster of another name. */
+  checkCluster(): Promise<void>;
 }
 
 export function checkOwner({ name }: Source<unknown>, token: Token, { generation }: TopicFacts): void {
@@ -44,8 +46,10 @@ export async function tokenHere<Data>(source: Source<Data>, token: Token, facts:
     cluster: shortHash(source.cluster),
     life: shortHash(facts.life),
   };
+  if (token.cluster === here.cluster && token.life === here.life) return here;
+  // Under a wrong name, the own batches of this store would count for another origin.
+  await source.checkCluster();
   if (token.cluster !== here.cluster) return { ...here, cursors: new Map(), finished: undefined, hasMoved: true };
-  if (token.life === here.life) return here;
 
   const layout = layoutOf(facts);
   const isStillFinished = layout.segments.values().some((segment) => isWitness(segment, token.finished));

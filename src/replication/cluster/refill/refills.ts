@@ -28,11 +28,14 @@ interface Parts<Data> {
     removedNames(): readonly string[];
     ruleOf(name: string): TopicRule | undefined;
     otherSenders(): readonly { readonly name: string }[];
+    readonly state: { readonly returns: number | undefined } | undefined;
+    countReturn(): void;
   };
   readonly topics: {
     readonly peers: ReadonlyMap<string, RefillPeer<Data>>;
     ownNames(): readonly string[] | undefined;
     untilAllCopied(options: { peer: string; topic: string }): Promise<void>;
+    forgetRestore(): void;
   };
   readonly receiver: { status(): ReceiverStatus };
 }
@@ -41,6 +44,8 @@ export class Refills<Data> {
   readonly #context: RefillContext<Data>;
   readonly #returned: ReturnedCopies<Data> | undefined;
   readonly #survivors: Survivors<Data> | undefined;
+  /** The count in the record of the cluster. Undefined until that is loaded. */
+  #knownReturns: number | undefined;
 
   constructor(private readonly parts: Parts<Data>) {
     const { clock, access, settings, store, format, members, topics } = parts;
@@ -112,12 +117,35 @@ export class Refills<Data> {
   /** A peer has brought so many copies of this origin. */
   takeRefilled(origin: string, copies: number): void {
     this.#survivors?.lookAgain(origin);
-    if (origin === this.parts.settings.cluster && copies > 0) this.#returned?.sweepAgain();
+    const { settings, store, members } = this.parts;
+    if (origin !== settings.cluster || copies === 0) return;
+    this.#takeReturn();
+    if (store.share !== undefined) members.countReturn();
+  }
+
+  /** Any node can receive returned copies, and the owners of their topics learn it from the record of the cluster. */
+  followRecord(): void {
+    const { state } = this.parts.members;
+    if (state === undefined) return;
+    const { returns = 0 } = state;
+    if (returns > (this.#knownReturns ?? returns)) this.#takeReturn();
+    this.#knownReturns = returns;
+  }
+
+  /** The work of the last owner of these topics has ended with it. */
+  takeOver(): void {
+    this.#returned?.sweepAgain();
+    this.#survivors?.compareAgain();
   }
 
   /** Undefined if the store keeps no tags. */
   status(): SurvivorsStatus | undefined {
     return this.#survivors?.status();
+  }
+
+  #takeReturn(): void {
+    this.#returned?.sweepAgain();
+    this.parts.topics.forgetRestore();
   }
 
   #senderNames(): string[] {

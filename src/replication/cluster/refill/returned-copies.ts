@@ -50,7 +50,7 @@ export class ReturnedCopies<Data> {
     });
   }
 
-  /** Further copies have returned. The cluster that has brought them may not send to each peer. */
+  /** Further copies have returned, or this node has further topics. The cluster that has brought the copies may not send to each peer. */
   sweepAgain(): void {
     this.#sweeps = new WeakMap();
   }

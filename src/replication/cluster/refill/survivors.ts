@@ -49,6 +49,8 @@ interface Watch {
 
 export class Survivors<Data> {
   readonly #watches = new Map<string, Watch>();
+  /** Rises when this node gets topics that it has not compared. */
+  #shareNumber = 0;
 
   constructor(private readonly context: SurvivorsContext<Data>) {}
 
@@ -60,6 +62,10 @@ export class Survivors<Data> {
   lookAgain(origin: string): void {
     const watch = this.#watches.get(origin);
     if (watch !== undefined && watch.status.differences.length > 0) watch.dueMs = 0;
+  }
+
+  compareAgain(): void {
+    this.#shareNumber++;
   }
 
   status(): SurvivorsStatus {
@@ -112,12 +118,11 @@ export class Survivors<Data> {
    */
   #occasion(origin: string, isRemoved: boolean): string {
     const { senders, incomingOf } = this.context;
-    if (isRemoved)
-      return JSON.stringify(this.#peersBeside(origin).map((name) => [name, incomingOf(name) !== undefined]));
-    return JSON.stringify([
-      senders.get(origin)?.starts,
-      this.#peersBeside(origin).map((name) => [name, senders.get(name)?.starts]),
-    ]);
+    const peers = this.#peersBeside(origin);
+    const facts = isRemoved
+      ? peers.map((name) => [name, incomingOf(name) !== undefined])
+      : [senders.get(origin)?.starts, peers.map((name) => [name, senders.get(name)?.starts])];
+    return JSON.stringify([this.#shareNumber, facts]);
   }
 
   #peersBeside(origin: string): string[] {

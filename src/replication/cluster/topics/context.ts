@@ -25,6 +25,8 @@ export interface TopicHooks {
   /** A topic is new, has come into the share of this node, or a read has shown another layout. Reads can overtake each other. */
   onTopic(topic: TopicId, layout: Layout | undefined): void;
   onGone(topic: TopicId): void;
+  /** This node has got topics of another node. */
+  onTakenOver(): void;
   /** The rule of this peer has changed its result for the topic. */
   onAdmissionChanged(topic: TopicId, peer: string): void;
   onDescribed(topic: TopicId, layout: Layout | undefined, peer: string, described: Described): void;
