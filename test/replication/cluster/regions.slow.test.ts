@@ -19,6 +19,13 @@ describe('random courses with moving consumers and lost clusters', () => {
     );
   }
 
+  it.each([1_100_018, 1_100_021])('the course %i with two nodes in each cluster draws no complaint', async (seed) => {
+    const { complaints, counts } = await runCourse(seed, { hasNodes: true });
+
+    expect(complaints).toEqual([]);
+    expect(counts.get('messages in which survivors have differed')).toBeGreaterThan(0);
+  });
+
   it.each([
     [9_101_130, 'tokenAt takes the pruned own batches of an earlier life for handled'],
     [9_101_415, 'an origin does not take back a batch that it has deleted, although its tag looks like a fork'],

@@ -33,7 +33,7 @@ export class Nodes {
   #starts = 0;
 
   constructor(
-    private readonly site: Site,
+    private readonly site: Pick<Site, 'store'>,
     private readonly parts: { time: Time; dice: Dice; replicate: Replicate; onFailure(error: Error): void },
   ) {
     this.#coordinator = new Coordinator(site.store, parts.time);

@@ -1,4 +1,5 @@
 /** One random course: steps with writes, reads and faults, and then the procedure of the operator, after which all must be whole. */
+import { LEASE_MS } from '../coordinator.js';
 import { Events } from './events.js';
 import { type EventName, KINDS } from './kinds.js';
 import { completeSurvivors, removeLost, repairLinks } from './operator.js';
@@ -12,8 +13,8 @@ const COMPARISON_MS = 7_000;
 
 export type Outcome = Pick<World, 'kind' | 'complaints' | 'knownComplaints' | 'story' | 'counts'>;
 
-export async function runCourse(seed: number): Promise<Outcome> {
-  const world = new World(seed);
+export async function runCourse(seed: number, { hasNodes = false } = {}): Promise<Outcome> {
+  const world = new World(seed, hasNodes);
   try {
     for (const part of [runSteps, repair, readToEnd]) if (world.complaints.length === 0) await part(world);
   } catch (error) {
@@ -35,6 +36,7 @@ async function runSteps(world: World): Promise<void> {
   }
   for (let step = 0; step < STEPS && world.complaints.length === 0; step++) {
     await new Events(world, world.anyHost())[dice.pick(lots) as EventName]();
+    if (world.hasNodes && dice.oneIn(12)) world.anyHost().moveTopic();
     if (dice.oneIn(2)) await time.pass(dice.oneIn(25) ? dice.ms(2_000) : dice.ms(120) - 20);
   }
 }
@@ -47,6 +49,10 @@ async function repair(world: World): Promise<void> {
   await repairLinks(world);
   const lost = hosts.filter((host) => !survivors.includes(host));
   if (lost.length > 0) await time.pass(COMPARISON_MS);
+  if (lost.length > 0 && world.hasNodes) {
+    for (const host of survivors) host.moveTopic();
+    await time.pass(LEASE_MS + COMPARISON_MS);
+  }
   for (const note of world.openGiveUps) note();
   for (const { name } of lost) clusterJudge.judgeDifference(name);
 

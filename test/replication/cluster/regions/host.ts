@@ -6,8 +6,9 @@ import {
   type Receive,
   replicateCluster,
 } from '../../../../src/replication/index.js';
+import { Nodes } from '../courses/nodes.js';
 import { Route } from '../courses/route.js';
-import { FORMAT, messagesIn } from './messages.js';
+import { FORMAT, messagesIn, TOPIC } from './messages.js';
 import type { Site } from './site.js';
 import type { World } from './world.js';
 
@@ -30,11 +31,16 @@ export class Host {
   hasReportedTrimmed = false;
   hadTopicAtRemoval = true;
   #signal = { aborted: false };
+  readonly #nodes: Nodes | undefined;
 
   constructor(
     readonly site: Site,
     private readonly world: World,
-  ) {}
+  ) {
+    const { time, dice, hasNodes } = world;
+    const onFailure = (error: Error) => this.#takeEnd(error);
+    this.#nodes = hasNodes ? new Nodes(site, { time, dice, replicate: replicateCluster, onFailure }) : undefined;
+  }
 
   get name(): string {
     return this.site.name;
@@ -76,17 +82,18 @@ export class Host {
     this.#signal = { aborted: false };
     const members = this.links.filter(({ state }) => state !== 'out');
     const peers = Object.fromEntries(members.map((link) => [link.peer.name, this.#peerOf(link)]));
-    this.replication = replicateCluster(site.store, peers, {
+    const options = {
       cluster: site.name,
       format: FORMAT,
       wait: world.time.wait,
       now: site.now,
-      onError: (report) => this.#takeReport(report),
+      onError: (report: ClusterReport) => this.#takeReport(report),
       signal: this.#signal,
       maxReplicaLagMs: 0,
       maxRequestBytes: world.maxRequestBytes,
-    });
-    this.replication.done.catch((error: Error) => world.complain(`${this.name} has ended: ${error.stack}`));
+    };
+    this.replication = this.#nodes?.start(peers, options) ?? replicateCluster(site.store, peers, options);
+    this.replication.done.catch((error: Error) => this.#takeEnd(error));
     for (const link of members) {
       if (link.state === 'joiningAtLatest' || link.rule === 'willExclude') this.addPeer(link);
     }
@@ -94,7 +101,17 @@ export class Host {
 
   stop(): void {
     this.#signal.aborted = true;
+    this.#nodes?.killAll();
     this.replication = undefined;
+  }
+
+  /** With two nodes, the topic goes to the other node, or a node is replaced. */
+  moveTopic(): void {
+    if (this.#nodes === undefined || this.replication === undefined) return;
+    const move = this.world.dice.pick(['hand-over', 'stop', 'kill']);
+    this.world.tell(`${this.name} has a ${move} among its nodes`);
+    if (move === 'hand-over') this.#nodes.handOver(TOPIC);
+    else this.#nodes.replaceOne(move === 'kill');
   }
 
   /** Gives the replication the present state and rule of the link. */
@@ -113,6 +130,10 @@ export class Host {
       startAt: state === 'joiningAtLatest' ? 'latest' : 'earliest',
       topics: this.world.has('changeRule') ? () => rule === 'admits' : undefined,
     };
+  }
+
+  #takeEnd(error: Error): void {
+    this.world.complain(`${this.name} has ended: ${error.stack}`);
   }
 
   #takeReport({ code, peer, message }: ClusterReport): void {

@@ -9,11 +9,12 @@ if (!Number.isSafeInteger(count) || !Number.isSafeInteger(first) || count < 1) {
   throw new Error(`expected a number of courses and a first seed, found ${process.argv.slice(2).join(' ')}`);
 }
 
+const hasNodes = process.env.COURSES_NODES === '2';
 const totals = new Map<string, number>();
 let failures = 0;
 let known = 0;
 for (let seed = first; seed < first + count; seed++) {
-  const { kind, complaints, knownComplaints, story, counts } = await runCourse(seed);
+  const { kind, complaints, knownComplaints, story, counts } = await runCourse(seed, { hasNodes });
   for (const [what, times] of counts) totals.set(what, (totals.get(what) ?? 0) + times);
   if (count === 1) console.log(story.join('\n'));
   if (knownComplaints > 0 && knownComplaints === complaints.length) {

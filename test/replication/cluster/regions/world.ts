@@ -42,7 +42,11 @@ export class World {
   readonly story: string[] = [];
   readonly counts = new Map<string, number>();
 
-  constructor(seed: number) {
+  constructor(
+    seed: number,
+    /** With true, each cluster has two nodes. */
+    readonly hasNodes: boolean,
+  ) {
     const dice = new Dice(seed);
     this.dice = dice;
     this.kind = kindOf(seed);
