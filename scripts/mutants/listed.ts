@@ -8,6 +8,9 @@ import { ALL_MUTANTS } from '../../test/mutants/mutants.js';
 import { firstCaught, timesFound } from '../../test/mutants/mutated.js';
 import { isTestOf, startTestRunner } from '../../test/mutants/mutated-tests.js';
 
+// A bug must not escape because the gate runs only a share of the random cases.
+process.env.ISTHMUS_CASES = 'all';
+
 const { positionals } = parseArgs({ allowPositionals: true });
 const chosen = ALL_MUTANTS.filter(({ what, file }) => positionals.every((text) => `${what} ${file}`.includes(text)));
 const runner = await startTestRunner();

@@ -201,7 +201,7 @@ const ROWS: readonly Row[] = [
   [
     'the record of another cluster is used',
     'peers/state.ts',
-    'checkName(json.cluster, cluster);',
+    'checkOwnerName(json.cluster, cluster);',
     '',
     'peers',
     'stops all sending and deletion while it names another cluster, and stays as it is',

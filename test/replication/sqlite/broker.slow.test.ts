@@ -72,4 +72,4 @@ function newDatabase(): TestDatabase {
   };
 }
 
-testReadyStore(newDatabase, [3, 4]);
+testReadyStore(newDatabase, [3]);

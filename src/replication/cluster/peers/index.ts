@@ -3,4 +3,4 @@ export { withHeartbeats } from './heartbeat.js';
 export { describeMissingRule, ruleWithout } from './missing-rule.js';
 export { type Membership, Peers, type PeersStatus } from './peers.js';
 export { SenderNotes } from './sender-notes.js';
-export { type ClusterState, checkOwner, type OtherSender, parseState } from './state.js';
+export { type ClusterState, type OtherSender, parseState } from './state.js';

@@ -1,6 +1,7 @@
 /** The one record of a cluster, with its name and its peers: its stored form, and its changes. */
 import { checkInteger, checkVersion, IsthmusError, isRecord, messageOf, show } from '../../../modules/errors.js';
 import { hashKey } from '../../../modules/ring/index.js';
+import { checkOwnerName } from '../store-owner.js';
 
 const VERSION = 1;
 /** Limits the senders, and the paused topics of each peer. The record must stay small, because each change writes all of it. */
@@ -239,7 +240,7 @@ export function parseState(text: unknown, cluster: string): ClusterState | undef
   if (text === undefined || text === null) return undefined;
   const json = unlessDamaged(() => parseObject(text));
   checkVersion(NAME, json.version, VERSION);
-  checkName(json.cluster, cluster);
+  checkOwnerName(json.cluster, cluster);
   return unlessDamaged(() => ({
     cluster: textOf('cluster', json.cluster),
     revision: checkInteger('revision', json.revision),
@@ -251,28 +252,6 @@ export function parseState(text: unknown, cluster: string): ClusterState | undef
     returns: json.returns === undefined ? undefined : checkInteger('returns', json.returns),
     notes: namesOf('notes', json.notes ?? []),
   }));
-}
-
-/** Throws only if the result of `loadState` names another cluster. A receiver needs nothing else of the record. */
-export function checkOwner(text: unknown, cluster: string): void {
-  let owner: unknown;
-  try {
-    owner = parseObject(text).cluster;
-  } catch {
-    return;
-  }
-  checkName(owner, cluster);
-}
-
-function checkName(owner: unknown, cluster: string): void {
-  if (typeof owner !== 'string' || owner === cluster) return;
-  throw new IsthmusError(
-    'invalidState',
-    `the store belongs to the cluster ${show(owner)}, and options.cluster is ${show(cluster)}. Correct the name or the ` +
-      `address of the store. If you have renamed the cluster on purpose, and its old name has sent all its messages, give ` +
-      `each peer startAt: 'latest', and delete the record of saveState. Start a further cluster on an empty store, ` +
-      'because on a copy it would get messages twice',
-  );
 }
 
 function unlessDamaged<Value>(parse: () => Value): Value {

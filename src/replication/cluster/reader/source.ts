@@ -2,9 +2,9 @@
 import { checkObject, refuseArgument } from '../../../modules/errors.js';
 import { checkHostObject } from '../../send-queue/internal.js';
 import type { ClusterFormat } from '../options.js';
-import { checkOwner } from '../peers/index.js';
 import { checkClusterName } from '../settings.js';
 import type { ClusterStore } from '../store.js';
+import { checkOwner } from '../store-owner.js';
 import type { Source } from './start.js';
 
 /** The options that `readTopic` and `tokenAt` share. */

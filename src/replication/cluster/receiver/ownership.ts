@@ -1,6 +1,7 @@
 /** Keeps a receiver from working on the store of another cluster, to which that cluster would send its own messages again. */
-import { checkOwner } from '../peers/index.js';
+
 import type { ClusterStore } from '../store.js';
+import { checkOwner } from '../store-owner.js';
 
 export class Ownership {
   /** The last check that has passed, or the first check while it is under way. */

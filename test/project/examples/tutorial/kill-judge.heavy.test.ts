@@ -1,4 +1,4 @@
-/** Each broker as three processes on LMDB. `kills.heavy.test.ts` has a longer run, and faulty brokers. */
+/** Each broker as three processes on LMDB, and the proof that the judge finds each damage. `kills.heavy.test.ts` has a longer run. */
 import { expect, it } from 'vitest';
 import { changesOf, faultsOf, type Rule, type Run } from './judge.js';
 import { ONE_TOPIC, runWithKills, TUTORIAL } from './kills.js';
