@@ -315,3 +315,15 @@ describe('a sender that is no peer', () => {
     expect([two.deletableUpTo(b), two.status().health]).toEqual([undefined, 'unhealthy']);
   });
 });
+
+it('untilAllCopied rejects on a node whose last list had a topic of another node that is no longer listed', async () => {
+  const { east, pass, settle } = nodesStage();
+  east.create('a', 'one');
+  east.create('b', 'two');
+  const listed = ['a', 'b'];
+  const one = east.start('one', { change: () => ({ listTopics: async () => [...listed] }) });
+  east.start('two');
+  await pass(3_000);
+  listed.pop();
+  await expect(settle(one.untilAllCopied())).rejects.toThrow('the topic "b" is not known to be copied');
+});
