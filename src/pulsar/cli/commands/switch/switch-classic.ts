@@ -23,11 +23,8 @@ import { type Job, NotApplicable, type Report } from '../../jobs.js';
 import { plural } from '../../status/index.js';
 import { namesPattern } from '../../targets.js';
 import { areApplication } from './early-consumers.js';
-import { describeSwitch, keptBacklogQuestion, keptBacklogText } from './switch.js';
+import { describeSwitch, keptBacklogQuestion, keptBacklogText, type Names } from './switch.js';
 import { forecastFailover, isUnconfirmed, judgeDryRun, type SwitchFacts } from './switch-classic-verdicts.js';
-
-/** The subscription that is switched, and the names of both clusters. */
-type Names = Readonly<Record<'topic' | 'subscription' | 'from' | 'to', string>>;
 
 export function switchClassic(
   move: ClassicMove,

@@ -142,7 +142,8 @@ export async function declareOnly(options: CommandOptions & Pick<SwitchOptions, 
   return true;
 }
 
-type Names = Record<'topic' | 'subscription' | 'from' | 'to', string>;
+/** The subscription that is switched, and the names of both clusters. */
+export type Names = Readonly<Record<'topic' | 'subscription' | 'from' | 'to', string>>;
 
 export function keptBacklogQuestion({ topic, subscription, from, to }: Names): string {
   return `${to} would become the active cluster of ${subscription} of ${topic}. ${from} would keep its backlog, because ${to} may lack a part of it`;
